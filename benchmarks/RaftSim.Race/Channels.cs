@@ -10,13 +10,12 @@ internal static class Channels
     /// <param name="certificates">
     /// The directory of the certificate that the port uses; <see langword="null"/> without TLS.
     /// </param>
-    /// <param name="host">The IP address.</param>
-    public static GrpcChannel To(int port, string? certificates = null, string host = "127.0.0.1")
+    public static GrpcChannel To(int port, string? certificates = null)
     {
         SocketsHttpHandler handler = new() { EnableMultipleHttp2Connections = true };
         handler.SslOptions.CertificateChainPolicy = certificates is null ? null : RaceCertificate.Trust(certificates);
         return GrpcChannel.ForAddress(
-            $"{(certificates is null ? "http" : "https")}://{host}:{port}",
+            $"{(certificates is null ? "http" : "https")}://127.0.0.1:{port}",
             new GrpcChannelOptions { HttpHandler = handler, DisposeHttpClient = true });
     }
 }

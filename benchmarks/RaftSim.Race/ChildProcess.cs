@@ -52,11 +52,6 @@ internal sealed class ChildProcess : IDisposable
         _process.WaitForExit();
     }
 
-    /// <summary>Freezes the process. Like a lost machine, it neither responds nor closes its connections.</summary>
-    public void Pause() => Signal("STOP");
-
-    public void Resume() => Signal("CONT");
-
     public void Dispose()
     {
         if (!_process.HasExited)
@@ -65,11 +60,5 @@ internal sealed class ChildProcess : IDisposable
         }
 
         _process.Dispose();
-    }
-
-    private void Signal(string name)
-    {
-        using Process shell = Process.Start("sh", ["-c", FormattableString.Invariant($"kill -{name} {Id}")]);
-        shell.WaitForExit();
     }
 }

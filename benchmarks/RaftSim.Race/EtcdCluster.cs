@@ -17,16 +17,15 @@ internal sealed class EtcdCluster : ICluster
     private readonly PutRequest _write;
     private readonly RangeRequest _read;
 
-    public EtcdCluster(string program, string directory, byte[] key, byte[] value, int members = 3, MemberNetwork? network = null)
+    public EtcdCluster(string program, string directory, byte[] key, byte[] value, int members = 3)
     {
         _program = program;
         _directory = directory;
-        Network = network;
         _members = new ChildProcess?[members];
         int[] ports = Ports.Free(2 * members);
         _clientPorts = ports[..members];
         _peerPorts = ports[members..];
-        _channels = [.. _clientPorts.Select((port, member) => Channels.To(port, host: HostOf(member)))];
+        _channels = [.. _clientPorts.Select(static port => Channels.To(port))];
         _write = new() { Key = ByteString.CopyFrom(key), Value = ByteString.CopyFrom(value) };
         _read = new() { Key = _write.Key };
     }
@@ -35,10 +34,8 @@ internal sealed class EtcdCluster : ICluster
 
     public int Size => _members.Length;
 
-    public MemberNetwork? Network { get; }
-
     public IReadOnlyList<(string Mode, Func<int, int, TimeSpan, Task<Load>> Measure)> WriteModes =>
-        [("gRPC", (member, clients, duration) => Load.MeasureAsync(clients, duration, () => WriteAsync(member, default)))];
+        [("gRPC", (member, clients, duration) => Load.MeasureAsync(clients, duration, () => WriteAsync(member)))];
 
     public IReadOnlyList<(string Mode, Func<int, int, TimeSpan, Task<Load>> Measure)> ReadModes =>
         [("gRPC", (member, clients, duration) => Load.MeasureAsync(clients, duration, () => ReadAsync(member)))];
@@ -47,7 +44,7 @@ internal sealed class EtcdCluster : ICluster
     {
         for (int i = 0; i < Size; i++)
         {
-            Restart(i);
+            Start(i);
         }
 
         await Polling.UntilAsync(async () => await LeaderAsync() >= 0, "etcd elects no leader");
@@ -75,21 +72,18 @@ internal sealed class EtcdCluster : ICluster
         return -1;
     }
 
-    public async Task WriteAsync(int member, CancellationToken cancellation) =>
-        await new KV.KVClient(_channels[member]).PutAsync(_write, cancellationToken: cancellation);
+    public async Task WriteAsync(int member) => await new KV.KVClient(_channels[member]).PutAsync(_write);
 
     private async Task ReadAsync(int member) =>
         ReadRace.RequireValue((await new KV.KVClient(_channels[member]).RangeAsync(_read)).Kvs[0].Value.Length);
 
     public ChildProcess? ProcessOf(int member) => _members[member];
 
-    private string HostOf(int member) => Network?.HostOf(member) ?? "127.0.0.1";
-
-    public void Restart(int member)
+    private void Start(int member)
     {
-        string client = $"http://{HostOf(member)}:{_clientPorts[member]}";
-        string peer = $"http://{HostOf(member)}:{_peerPorts[member]}";
-        string all = string.Join(',', _peerPorts.Select((port, i) => $"m{i}=http://{HostOf(i)}:{port}"));
+        string client = $"http://127.0.0.1:{_clientPorts[member]}";
+        string peer = $"http://127.0.0.1:{_peerPorts[member]}";
+        string all = string.Join(',', _peerPorts.Select((port, i) => $"m{i}=http://127.0.0.1:{port}"));
         string[] arguments =
         [
             "--name", $"m{member}",
@@ -104,12 +98,12 @@ internal sealed class EtcdCluster : ICluster
             "--quota-backend-bytes", "8589934592",
             "--log-level", "error",
         ];
-        _members[member] = Network?.Start(member, _program, arguments) ?? new(_program, arguments);
+        _members[member] = new(_program, arguments);
     }
 
     public ValueTask DisposeAsync()
     {
-        foreach (IDisposable? part in _channels.Concat<IDisposable?>(_members).Append(Network))
+        foreach (IDisposable? part in _channels.Concat<IDisposable?>(_members))
         {
             part?.Dispose();
         }

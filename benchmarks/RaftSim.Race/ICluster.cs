@@ -9,9 +9,6 @@ internal interface ICluster : IAsyncDisposable
     /// <summary>The number of members.</summary>
     int Size { get; }
 
-    /// <summary>The members' network; <see langword="null"/> if they run on loopback.</summary>
-    MemberNetwork? Network { get; }
-
     /// <summary>The named client modes for writing through a member, each with its measurement function.</summary>
     IReadOnlyList<(string Mode, Func<int, int, TimeSpan, Task<Load>> Measure)> WriteModes { get; }
 
@@ -25,11 +22,8 @@ internal interface ICluster : IAsyncDisposable
     Task<int> LeaderAsync();
 
     /// <summary>Writes one value through a member over gRPC. Returns when the write is committed; throws if it fails.</summary>
-    Task WriteAsync(int member, CancellationToken cancellation);
+    Task WriteAsync(int member);
 
     /// <summary>Returns the process of a member; <see langword="null"/> if it was never started.</summary>
     ChildProcess? ProcessOf(int member);
-
-    /// <summary>Starts a killed member again.</summary>
-    void Restart(int member);
 }

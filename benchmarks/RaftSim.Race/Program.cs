@@ -25,7 +25,6 @@ internal static class Program
 
         RootCommand command = RaceCommand();
         command.Add(LargeCommand.Create());
-        command.Add(FailoverCommand.Create());
         return await command.Parse(arguments).InvokeAsync();
     }
 
@@ -42,10 +41,6 @@ internal static class Program
         Option<double> warmUp = Positive("--warm-up", "How many seconds each client mode runs before the first turn", 10.0);
         Option<double> seconds = Positive("--seconds", "How long each measurement takes", 3.0);
         Option<int> rounds = Positive("--turns", "How often each measurement is repeated", 3);
-        Option<int> kills = new("--kills")
-        {
-            Description = "How often each cluster loses its leader", DefaultValueFactory = _ => 10,
-        };
         Option<int> servers = new("--servers") { Description = "The size of each cluster", DefaultValueFactory = _ => 3 };
         servers.AcceptOnlyFromAmong("3", "5", "7");
         Option<string> engine = new("--engine") { Description = "The engine of RaftSim", DefaultValueFactory = _ => "builtin" };
@@ -65,7 +60,7 @@ internal static class Program
         };
         RootCommand command = new("Races RaftSim against etcd and prints medians and ratios.")
         {
-            reads, clients, size, warmUp, seconds, rounds, kills, servers, engine, etcd, otherBuild, secure, disk,
+            reads, clients, size, warmUp, seconds, rounds, servers, engine, etcd, otherBuild, secure, disk,
         };
         command.Validators.Add(result =>
         {
@@ -80,7 +75,6 @@ internal static class Program
                 TimeSpan.FromSeconds(parsed.GetValue(warmUp)),
                 TimeSpan.FromSeconds(parsed.GetValue(seconds)),
                 parsed.GetValue(rounds),
-                parsed.GetValue(kills),
                 parsed.GetValue(reads),
                 parsed.GetValue(size),
                 parsed.GetValue(servers),
@@ -169,7 +163,7 @@ internal static class Program
         }
     }
 
-    internal static void KillAll(params ReadOnlySpan<ICluster> clusters)
+    private static void KillAll(params ReadOnlySpan<ICluster> clusters)
     {
         foreach (ICluster cluster in clusters)
         {

@@ -37,15 +37,12 @@ internal sealed class RaftSimCluster : ICluster
     /// The directory of the certificate for all ports, which then also need a token; <see langword="null"/> for neither.
     /// </param>
     /// <param name="members">The number of servers.</param>
-    /// <param name="network">The members' network, which the cluster disposes.</param>
     public RaftSimCluster(
-        string name, string? program, string directory, byte[] key, byte[] value, string? certificates = null, int members = 3,
-        MemberNetwork? network = null)
+        string name, string? program, string directory, byte[] key, byte[] value, string? certificates = null, int members = 3)
     {
         Name = name;
         _program = program ?? typeof(Program).Assembly.Location;
         _directory = directory;
-        Network = network;
         _certificates = certificates;
 
         // Older builds support only the default size, and accept no size argument.
@@ -55,8 +52,8 @@ internal sealed class RaftSimCluster : ICluster
         int[] ports = Ports.Free(2 * members);
         _clientPorts = ports[..members];
         _raftPorts = ports[members..];
-        _channels = [.. _clientPorts.Select((port, member) => Channels.To(port, certificates, HostOf(member)))];
-        _remoteChannels = [.. _clientPorts.Select((port, member) => Channels.To(port, certificates, HostOf(member)))];
+        _channels = [.. _clientPorts.Select(port => Channels.To(port, certificates))];
+        _remoteChannels = [.. _clientPorts.Select(port => Channels.To(port, certificates))];
         _remote =
         [
             .. _remoteChannels.Select(channel =>
@@ -72,8 +69,6 @@ internal sealed class RaftSimCluster : ICluster
 
     public int Size => _members.Length;
 
-    public MemberNetwork? Network { get; }
-
     /// <summary>Whether the servers run on DotNext instead of the built-in engine.</summary>
     public bool UsesDotNext { get; init; }
 
@@ -82,10 +77,10 @@ internal sealed class RaftSimCluster : ICluster
 
     public IReadOnlyList<(string Mode, Func<int, int, TimeSpan, Task<Load>> Measure)> WriteModes =>
     [
-        ("gRPC", (member, clients, duration) => Load.MeasureAsync(clients, duration, () => WriteAsync(member, default))),
+        ("gRPC", (member, clients, duration) => Load.MeasureAsync(clients, duration, () => WriteAsync(member))),
         ("RemoteServer", (member, clients, duration) => Load.MeasureAsync(clients, duration, () => WriteBatchedAsync(member))),
         ("in process", (member, clients, duration) => LoadInProcessAsync("load", member, clients, duration)),
-        .. EmptyPort("empty gRPC port (no commits)", channel => WriteAsync(channel, default)),
+        .. EmptyPort("empty gRPC port (no commits)", WriteAsync),
     ];
 
     public IReadOnlyList<(string Mode, Func<int, int, TimeSpan, Task<Load>> Measure)> ReadModes =>
@@ -102,7 +97,7 @@ internal sealed class RaftSimCluster : ICluster
         ServerHost.InitCluster(DirectoryOf(0));
         for (int i = 0; i < Size; i++)
         {
-            Restart(i);
+            Start(i);
         }
 
         await Polling.UntilAsync(async () => await LeaderAsync() >= 0, "RaftSim elects no leader");
@@ -121,10 +116,10 @@ internal sealed class RaftSimCluster : ICluster
         return -1;
     }
 
-    public Task WriteAsync(int member, CancellationToken cancellation) => WriteAsync(_channels[member], cancellation);
+    public Task WriteAsync(int member) => WriteAsync(_channels[member]);
 
-    private async Task WriteAsync(GrpcChannel channel, CancellationToken cancellation) =>
-        await new StateMachine.StateMachineClient(channel).ApplyAsync(_write, _token, cancellationToken: cancellation);
+    private async Task WriteAsync(GrpcChannel channel) =>
+        await new StateMachine.StateMachineClient(channel).ApplyAsync(_write, _token);
 
     // Writes one value with the client that batches concurrent commands.
     private async Task WriteBatchedAsync(int member)
@@ -156,22 +151,20 @@ internal sealed class RaftSimCluster : ICluster
 
     private string DirectoryOf(int member) => Path.Combine(_directory, $"{Name} {member}");
 
-    private string HostOf(int member) => Network?.HostOf(member) ?? "127.0.0.1";
-
-    public void Restart(int member)
+    private void Start(int member)
     {
-        string peers = string.Join(',', _raftPorts.Select((port, i) => $"s{i}={HostOf(i)}:{port}"));
+        string peers = string.Join(',', _raftPorts.Select((port, i) => $"s{i}=127.0.0.1:{port}"));
         string[] arguments =
         [
             _program,
             UsesDotNext ? "dotnext-member" : "member",
             $"s{member}",
             peers,
-            $"{HostOf(member)}:{_clientPorts[member]}",
+            $"127.0.0.1:{_clientPorts[member]}",
             DirectoryOf(member),
             .. _certificates is null ? Array.Empty<string>() : [_certificates],
         ];
-        _members[member] = Network?.Start(member, "dotnet", arguments) ?? new("dotnet", arguments);
+        _members[member] = new("dotnet", arguments);
     }
 
     public async ValueTask DisposeAsync()
@@ -181,7 +174,7 @@ internal sealed class RaftSimCluster : ICluster
             await remote.DisposeAsync();
         }
 
-        foreach (IDisposable? part in _channels.Concat(_remoteChannels).Concat<IDisposable?>(_members).Append(Network))
+        foreach (IDisposable? part in _channels.Concat(_remoteChannels).Concat<IDisposable?>(_members))
         {
             part?.Dispose();
         }

@@ -77,7 +77,7 @@ internal sealed class ReadRace(RaceSettings settings, ICluster baseline, ICluste
     {
         try
         {
-            await cluster.WriteAsync(await LeaderOfAsync(cluster), default);
+            await cluster.WriteAsync(await LeaderOfAsync(cluster));
             return true;
         }
         catch (RpcException)

@@ -35,29 +35,8 @@ internal sealed class Report(TextWriter output)
         }
     }
 
-    public void Print(RaceSettings settings, RaceResult result, ICluster baseline, ICluster subject)
-    {
+    public void Print(RaceSettings settings, RaceResult result, ICluster baseline, ICluster subject) =>
         PrintRates("commits/s", settings, result, baseline, subject, cluster => cluster.WriteModes.Select(mode => mode.Mode));
-        if (settings.Kills > 0)
-        {
-            PrintFailovers("all turns", LeaderFailure.Killed, result, [baseline, subject]);
-        }
-    }
-
-    /// <summary>Prints the failover times of clusters of one size, also relative to the first.</summary>
-    public void PrintFailovers(string turns, LeaderFailure failure, RaceResult result, ICluster[] clusters)
-    {
-        string leader = failure.ToString().ToLowerInvariant();
-        Write($"");
-        Write($"| {clusters[0].Size} servers, leader {leader} until the next commit, {turns} | median ms | spread | ratio |");
-        Write($"|---|---|---|---|");
-        foreach (ICluster cluster in clusters)
-        {
-            double[] times = [.. result.FailOversOf(cluster.Name).Order()];
-            double ratio = Median(times) / Median(result.FailOversOf(clusters[0].Name));
-            Write($"| {cluster.Name} | {Median(times):0} | {times[0]:0} to {times[^1]:0} | {ratio:0.00} |");
-        }
-    }
 
     /// <summary>Prints a column for each size of a state. All columns have the same metrics.</summary>
     public void PrintSizes(string engine, int[] megabytes, IReadOnlyList<IReadOnlyList<(string Measure, string Result)>> columns)

@@ -1,6 +1,6 @@
 namespace RaftSim.Race;
 
-/// <summary>Measures the write throughput and latency of two clusters in alternating rounds, then their failover time.</summary>
+/// <summary>Measures the write throughput and latency of two clusters in alternating rounds.</summary>
 internal sealed class WriteRace(RaceSettings settings, ICluster baseline, ICluster subject)
 {
     /// <summary>The length of <see cref="Value"/>.</summary>
@@ -46,15 +46,6 @@ internal sealed class WriteRace(RaceSettings settings, ICluster baseline, IClust
                         result.Add(cluster.Name, mode, clients, await measure(leader, clients, settings.Duration));
                     }
                 }
-            }
-        }
-
-        for (int kill = 0; kill < settings.Kills; kill++)
-        {
-            await Console.Error.WriteLineAsync($"leader {kill + 1} of {settings.Kills} is killed");
-            foreach (ICluster cluster in clusters)
-            {
-                result.AddFailOver(cluster.Name, await Failover.MeasureAsync(cluster, LeaderFailure.Killed));
             }
         }
 
