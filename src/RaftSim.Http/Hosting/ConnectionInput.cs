@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.IO.Pipelines;
 using System.Net.Sockets;
-using System.Runtime.CompilerServices;
 
 namespace RaftSim.Http;
 
@@ -57,7 +56,6 @@ internal sealed class ConnectionInput(IDuplexPipe transport, Socket socket, Acti
     }
 
     /// <inheritdoc/>
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     [SuppressMessage("Reliability", "CA2012", Justification = "The stored task is only asked for its status.")]
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
