@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -75,16 +74,10 @@ internal sealed class SharedRead(ServerRequest request, Func<ServerReply, ApiRes
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _ = round.CompleteAsync(pending);
 
-            // Yield, so that requests that have already arrived join the next round. While clients are waiting, other thread
-            // pool work also goes first, because fewer, larger rounds cost the servers less.
-            long since = Stopwatch.GetTimestamp();
-            do
-            {
-                await Task.Yield();
-            }
-            while (_rounds.HasNext && ThreadPool.PendingWorkItemCount > 0
-                && Stopwatch.GetElapsedTime(since) < ReadLimits.BatchDelayMax.ToTimeSpan());
-
+            // Requests that have already arrived join the next round, because fewer, larger rounds cost the servers less. They
+            // wait in the thread pool's queue, or in that of the clients.
+            await Task.Yield();
+            await FairScheduling.YieldAsync().ConfigureAwait(false);
             lock (_gate)
             {
                 round = _rounds.Next();

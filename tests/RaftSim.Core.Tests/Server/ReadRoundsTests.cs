@@ -29,7 +29,9 @@ public sealed class ReadRoundsTests
         Round sent = Join("a", isSent: true), next = Join("a", isSent: false);
         Join("a", isSent: false);
 
-        Assert.Equal((true, false, true), (_rounds.Leave(sent), _rounds.Leave(next), _rounds.HasNext));
+        Assert.Equal((true, false), (_rounds.Leave(sent), _rounds.Leave(next)));
+        Assert.Same(next, Join("a", isSent: false));
+        Assert.False(_rounds.Leave(next));
         Assert.Equal((true, null), (_rounds.Leave(next), _rounds.Next()));
     }
 

@@ -5,9 +5,4 @@ internal static class ReadLimits
 {
     /// <summary>A request takes seconds if there is no leader. Later clients wait at most this long for it to complete.</summary>
     public static Duration PreviousRoundTimeout => Duration.Milliseconds(100);
-
-    /// <summary>
-    /// The maximum delay between two read rounds on a busy machine, during which further clients join the next round.
-    /// </summary>
-    public static Duration BatchDelayMax => Duration.Milliseconds(1);
 }

@@ -15,9 +15,6 @@ internal sealed class ReadRounds<TServer, TRound>(Func<TServer, TRound> create)
     private TRound? _next;
     private bool _isInFlight;
 
-    /// <summary>Whether clients wait for a round that was not sent yet.</summary>
-    public bool HasNext => _next is not null;
-
     /// <summary>Returns the round that a new client joins. While a request is in flight, clients join the next one.</summary>
     /// <param name="server">The server to query.</param>
     /// <param name="isFirst">Whether the round must be sent now. <see cref="Next"/> must follow then.</param>

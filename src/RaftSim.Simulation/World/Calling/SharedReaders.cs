@@ -13,6 +13,9 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest query)
 
     private static readonly Duration _cancelDelay = Duration.Milliseconds(2);
 
+    // On a busy machine, the next round waits for the requests that have already arrived.
+    private static readonly Duration _roundDelayMax = Duration.Milliseconds(1);
+
     private readonly ReadRounds<SimServer, SimReadRound> _rounds = new(static server => new SimReadRound(server));
 
     /// <summary>Adds a client that reads from a server.</summary>
@@ -65,7 +68,7 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest query)
         }
 
         round.IsNextScheduled = true;
-        world.Clients.After(round.Draw.Between(ReaderKey.BatchDelay, Duration.Zero, ReadLimits.BatchDelayMax), () =>
+        world.Clients.After(round.Draw.Between(ReaderKey.BatchDelay, Duration.Zero, _roundDelayMax), () =>
         {
             if (_rounds.Next() is { } next)
             {
