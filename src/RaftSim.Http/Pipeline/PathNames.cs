@@ -11,8 +11,8 @@ internal static class PathNames
         string path = request.Context.Request.Path.Value!;
         string name = path[(path.IndexOf(prefix, StringComparison.Ordinal) + prefix.Length)..];
         string withSlashes = WithSlashes(name);
-        string target = request.Context.Features.Get<IHttpRequestFeature>()?.RawTarget?.Split('?')[0] ?? "";
-        if (withSlashes.Length == name.Length || target.Length == 0)
+        if (withSlashes.Length == name.Length
+            || request.Context.Features.Get<IHttpRequestFeature>()?.RawTarget?.Split('?')[0] is not { Length: > 0 } target)
         {
             return withSlashes;
         }

@@ -18,10 +18,10 @@ internal static class BlockingQuery
     /// <summary>Returns the client's last seen index, or 0, and how long to wait for a higher one.</summary>
     public static (ulong After, TimeSpan Wait) ParseWait(GoQuery query)
     {
-        TimeSpan wait = Duration.TryParse(query.First("wait") ?? "", out Duration parsed, out _) ? parsed.ToTimeSpan() : default;
-        ulong after = Strconv.TryParseUint64(query.First("index") ?? "", out ulong index, out _) ? index : 0;
-        bool isInRange = parsed > Duration.Zero && wait < _waitMax;
-        return (after, isInRange ? wait : _waitMax);
+        ulong after = query.First("index") is { } index && Strconv.TryParseUint64(index, out ulong seen, out _) ? seen : 0;
+        Duration wait = query.First("wait") is { } text && Duration.TryParse(text, out Duration parsed, out _) ? parsed : default;
+        bool isInRange = wait > Duration.Zero && wait.ToTimeSpan() < _waitMax;
+        return (after, isInRange ? wait.ToTimeSpan() : _waitMax);
     }
 
     /// <summary>Lets a request begin to wait. Returns the response if too many others wait; otherwise null.</summary>
