@@ -3,12 +3,13 @@ using RaftSim.Cli.Api;
 using RaftSim.Cli.Processes;
 
 Signals.ResetInherited();
-using IDisposable? jobControl = JobControl.Install(args);
 if (args is ["var" or "status" or "operator" or "acl", ..] or ["server", "members", ..])
 {
+    SystemAuthorities.SkipIfUnused();
     ClientWarmUp.Begin();
 }
 
+using IDisposable? jobControl = JobControl.Install(args);
 using InterruptHandler interruption = new();
 int exitCode = await CommandLine.RunAsync(args, Terminal.ForProcess(interruption));
 

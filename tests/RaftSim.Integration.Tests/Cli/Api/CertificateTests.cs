@@ -43,6 +43,42 @@ public sealed class CertificateTests : IDisposable
             await InProcess.FailAsync(_directory.Path, null, [.. command, "-ca-cert=client.pem"]), StringComparison.Ordinal);
     }
 
+    // Nothing writes to the named pipe, so a command that read it would never end.
+    [TheoryOn(Systems.Linux)]
+    [InlineData("NOMAD_CACERT=server.pem SSL_CERT_FILE=pipe")]
+    [InlineData("NOMAD_CACERT= SSL_CERT_FILE=server.pem")]
+    public async Task The_authorities_of_the_system_are_read_only_without_a_CA(string variables)
+    {
+        using X509Certificate2 server = Certify("server");
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        builder.WebHost.UseKestrelHttpsConfiguration()
+            .ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, listen => listen.UseHttps(server)));
+        await using WebApplication proxy = builder.Build();
+        proxy.Run(static request => request.Response.WriteAsync(SettingsFor("nobody")));
+        await proxy.StartAsync();
+
+        await using ChildServer run = ChildServer.Run(_directory.Path, "sh", "-c",
+            $"mkfifo pipe; {variables} exec {ChildServer.CommandInShell} {string.Join(' ', _command)} "
+            + $"-address {proxy.Urls.Single()}");
+
+        Assert.Equal(SettingsFor("nobody"), await run.Out.WaitForAsync("Client"));
+        Assert.Equal(0, await run.EndAsync());
+    }
+
+    [FactOn(Systems.Linux)]
+    public async Task A_command_under_a_lock_keeps_the_authorities_of_the_system()
+    {
+        Certify("ca").Dispose();
+        await using ScriptedServer server = await ScriptedServer.StartAsync(_ => ScriptedServer.Success);
+
+        await using ChildServer run = ChildServer.Run(_directory.Path, "sh", "-c",
+            $"unset SSL_CERT_DIR; NOMAD_CACERT=ca.pem SSL_CERT_FILE=own.pem exec {ChildServer.CommandInShell} var lock "
+            + $"{server.Option} a 'echo authorities: $SSL_CERT_FILE ${{SSL_CERT_DIR-unset}}'");
+
+        Assert.Equal("authorities: own.pem unset", await run.Out.WaitForAsync("authorities"));
+        Assert.Equal(0, await run.EndAsync());
+    }
+
     [Theory]
     [InlineData("-ca-cert=none.pem", "error: --ca-cert none.pem: ")]
     [InlineData("-ca-cert=empty.pem", "error: --ca-cert empty.pem: must contain a certificate in PEM form")]
