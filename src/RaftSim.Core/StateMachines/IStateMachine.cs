@@ -62,6 +62,13 @@ public interface IStateMachine
     bool CanAbandonQueries => false;
 
     /// <summary>
+    /// Whether <see cref="Query"/> and <see cref="BeginQuery"/> usually take microseconds, and never more than a few
+    /// milliseconds; a constant. While no command is being applied, the server then calls them on a thread that is already
+    /// running, which saves waking another one. A slow query there would delay heartbeats. Default: false.
+    /// </summary>
+    bool HasQuickQueries => false;
+
+    /// <summary>
     /// The <see cref="AppliedEntry.ClusterTime"/> at which the state machine wants <see cref="Wake"/> to be called, such as
     /// the end of its earliest lease. It must follow from the state alone, and is read after every change. Default: never.
     /// </summary>
@@ -82,8 +89,8 @@ public interface IStateMachine
     ulong? GetStateChecksum() => null;
 
     /// <summary>
-    /// Executes a query without changing anything, on the thread that applies commands. If it throws, the client receives the
-    /// exception message, and nothing else happens. Default: queries are not supported.
+    /// Executes a query without changing anything, on the thread that applies commands unless <see cref="HasQuickQueries"/>. If
+    /// it throws, the client receives the exception message, and nothing else happens. Default: queries are not supported.
     /// </summary>
     void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) =>
         throw new NotSupportedException($"{GetType().Name} does not support queries");

@@ -5,7 +5,7 @@ namespace RaftSim.Runtime;
 /// <summary>Lets a test read a state machine safely, and compare the results of all servers.</summary>
 internal interface IApplyObserver
 {
-    /// <summary>The apply thread holds this lock while it may change the state machine.</summary>
+    /// <summary>The apply stage holds this lock while it calls the state machine.</summary>
     Lock Gate { get; }
 
     /// <summary>Whether an exception in Apply fails only its command. If not, it stops the server, and so the test.</summary>

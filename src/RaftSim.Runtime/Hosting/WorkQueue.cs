@@ -13,6 +13,8 @@ internal sealed class WorkQueue<T>
     private readonly Lock _gate = new();
     private readonly Signal _added = new();
     private bool _isComplete;
+    private bool _isConsumerWaiting;
+    private volatile Thread? _borrower;
 
     // The timeouts of the consumer's next and current waits, in milliseconds.
     private int _nextTimeout = Timeout.Infinite;
@@ -29,6 +31,9 @@ internal sealed class WorkQueue<T>
             }
         }
     }
+
+    /// <summary>Whether the calling thread has the consumer's place, through <see cref="TryBorrow"/>.</summary>
+    public bool IsBorrowedByCurrentThread => _borrower == Thread.CurrentThread;
 
     /// <summary>Adds an item; false after <see cref="Complete"/>.</summary>
     /// <param name="item">The item.</param>
@@ -118,7 +123,8 @@ internal sealed class WorkQueue<T>
         {
             lock (_gate)
             {
-                if (_items.Count > 0 || _isComplete)
+                _isConsumerWaiting = _borrower is not null || (_items.Count == 0 && !_isComplete);
+                if (!_isConsumerWaiting)
                 {
                     return _items.TryDequeue(out item);
                 }
@@ -129,6 +135,46 @@ internal sealed class WorkQueue<T>
 
             _added.Wait(_currentTimeout);
         }
+    }
+
+    /// <summary>
+    /// Takes the next item in the consumer's place, if the consumer waits in <see cref="TryTake"/> and the item meets a
+    /// condition. No other thread then gets an item until <see cref="Return"/>.
+    /// </summary>
+    public bool TryBorrow(Predicate<T> condition, [MaybeNullWhen(false)] out T item)
+    {
+        lock (_gate)
+        {
+            bool isAvailable = _isConsumerWaiting && (_borrower is null || IsBorrowedByCurrentThread);
+            if (!isAvailable || !_items.TryPeek(out item) || !condition(item))
+            {
+                item = default;
+                return false;
+            }
+
+            _borrower = Thread.CurrentThread;
+            return _items.TryDequeue(out item);
+        }
+    }
+
+    /// <summary>Gives the consumer its place back, if the calling thread has it.</summary>
+    public void Return()
+    {
+        if (!IsBorrowedByCurrentThread)
+        {
+            return;
+        }
+
+        lock (_gate)
+        {
+            _borrower = null;
+            if (_items.Count == 0 && !_isComplete)
+            {
+                return;
+            }
+        }
+
+        _added.Set();
     }
 
     /// <summary>Returns the next item without removing it; false if the queue is empty.</summary>

@@ -32,4 +32,40 @@ public sealed class WorkQueueTests
         queue.Complete();
         Assert.Equal(300, await taken);
     }
+
+    // The consumer is woken in vain while the first item is borrowed, so the return must wake it again.
+    [Fact]
+    public async Task Items_are_handled_one_at_a_time_and_in_order_whichever_thread_takes_them()
+    {
+        WorkQueue<int> queue = new();
+        List<int> handled = [];
+        Task<bool> consumer = TestBed.OnThreadAsync(() =>
+        {
+            while (queue.TryTake(out int item))
+            {
+                handled.Add(item);
+            }
+
+            return true;
+        });
+
+        for (int even = 0; even < 2_000; even += 2)
+        {
+            queue.TryAdd(even, wakes: false);
+            bool isBorrowed = queue.TryBorrow(static item => item % 2 == 0, out int borrowed);
+            queue.TryAdd(even + 1);
+            Thread.Yield();
+            if (isBorrowed)
+            {
+                handled.Add(borrowed);
+                queue.Return();
+            }
+
+            Assert.True(SpinWait.SpinUntil(() => queue.Count == 0, Wait.Timeout));
+        }
+
+        queue.Complete();
+        await consumer.DefaultTimeout();
+        Assert.Equal(Enumerable.Range(0, 2_000), handled);
+    }
 }
