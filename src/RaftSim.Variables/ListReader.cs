@@ -47,5 +47,5 @@ internal sealed class ListReader(ApiCall call, ListRule[]? rules)
     }
 
     private async Task<FoundVariables> QueryAsync(ListVariables query) => VariableJson.Serializer.Read<FoundVariables>(
-        await call.QueryAsync(VariableJson.Serializer.ToBytes<VariableQuery>(query)).ConfigureAwait(false));
+        await call.QueryAsync(VariableJson.ToBytes<VariableQuery>(query)).ConfigureAwait(false));
 }

@@ -11,6 +11,9 @@ namespace RaftSim.Variables;
 /// </summary>
 internal static class RenderedQuery
 {
+    /// <summary>Lists up to this length have unlimited concurrency. Longer ones are queued, and read in chunks.</summary>
+    public const int PageLengthMax = 100;
+
     private const int NextLengthOffset = sizeof(ulong);
     private const int NextOffset = NextLengthOffset + 1;
 
@@ -20,7 +23,6 @@ internal static class RenderedQuery
         None = 0,
         WithLocks = 1,
         Page = 2,
-        WithRules = 4,
     }
 
     /// <summary>Encodes a query for one variable.</summary>
@@ -29,14 +31,15 @@ internal static class RenderedQuery
 
     /// <summary>Encodes a query for a page. Only clients without rules, which have a management token, see locks.</summary>
     public static byte[] Page(ListVariables list) =>
-        [(byte)(QueryFlags.Page | (list.Rules is null ? QueryFlags.WithLocks : QueryFlags.WithRules)),
-            .. VariableJson.Serializer.ToBytes(list)];
+        [(byte)(QueryFlags.Page | (list.Rules is null ? QueryFlags.WithLocks : QueryFlags.None)),
+            .. VariableJson.ToBytes(list)];
 
-    /// <summary>Whether a query is one of these. Their flags add up to less than 8, and no JSON starts with that.</summary>
-    public static bool Is(ReadOnlyMemory<byte> query) => query.Span is [< 8, ..];
+    /// <summary>Whether a query is one of these. Their flags add up to less than 4, and no JSON starts with that.</summary>
+    public static bool Is(ReadOnlyMemory<byte> query) => query.Span is [< 4, ..];
 
     /// <summary>Whether it may have to scan many paths.</summary>
-    public static bool IsSlow(ReadOnlyMemory<byte> query) => ((QueryFlags)query.Span[0]).HasFlag(QueryFlags.WithRules);
+    public static bool IsSlow(ReadOnlyMemory<byte> query) => ((QueryFlags)query.Span[0]).HasFlag(QueryFlags.Page)
+        && VariableJson.Serializer.Read<ListVariables>(query[1..]) is { Rules: not null } or { Limit: > PageLengthMax };
 
     /// <summary>Writes the index, the length of the next page's first path, that path, and the body.</summary>
     public static void Execute(VariableTable table, ReadOnlyMemory<byte> query, IBufferWriter<byte> result)

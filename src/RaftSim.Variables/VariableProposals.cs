@@ -21,10 +21,10 @@ internal static class VariableProposals
     {
         if (command is not AcquireLock acquire || VariableStore.VersionFor(command) <= 1)
         {
-            return ResultOf(await call.ApplyAsync(Json.ToBytes(command)).ConfigureAwait(false));
+            return ResultOf(await call.ApplyAsync(VariableJson.ToBytes(command)).ConfigureAwait(false));
         }
 
-        return await call.TryApplyAsync(Json.ToBytes(command)).ConfigureAwait(false) is { } reply
+        return await call.TryApplyAsync(VariableJson.ToBytes(command)).ConfigureAwait(false) is { } reply
             ? ResultOf(reply)
             : await AcquireWithVersion1Async(call, acquire).ConfigureAwait(false);
     }
@@ -34,7 +34,7 @@ internal static class VariableProposals
 
     private static async Task<(VariableResult Result, LogIndex Index)> AcquireWithVersion1Async(ApiCall call, AcquireLock acquire)
     {
-        byte[] query = Json.ToBytes<VariableQuery>(new ReadVariable(acquire.Path));
+        byte[] query = VariableJson.ToBytes<VariableQuery>(new ReadVariable(acquire.Path));
         Variable? current =
             Json.Read<FoundVariables>(await call.QueryAsync(query).ConfigureAwait(false)).Variables.SingleOrDefault();
         while (current?.Lock is not { } held || string.Equals(held.Terms.Id, acquire.Terms.Id, StringComparison.Ordinal))

@@ -15,9 +15,6 @@ internal static class VariableReads
     // A next_token is the namespace and the path of the next page's first variable.
     private const string TokenPrefix = Default + ".";
 
-    // Lists up to ShortListMax are served with unlimited concurrency. Longer ones are queued, and read in chunks.
-    private const int ShortListMax = 100;
-
     /// <summary><c>GET /v1/var/PATH</c>.</summary>
     public static Task<IResult> ReadAsync(ApiCall call)
     {
@@ -74,12 +71,12 @@ internal static class VariableReads
         int size = perPage == 0 ? int.MaxValue : Math.Max(perPage, 0);
         ListRule[]? rules = from is null ? [] : RulesOf(client);
         ListReader reader = new(call, rules);
-        ListVariables query = new(prefix, from ?? "", Math.Min(size, ShortListMax));
+        ListVariables query = new(prefix, from ?? "", Math.Min(size, RenderedQuery.PageLengthMax));
 
         // If the rules do not fit into the query, it only gets the index.
         byte[] page = RenderedQuery.Page(query with { Rules = reader.SendsRules ? rules : [] });
         var (index, next, body) = RenderedQuery.Parse(await call.QueryAsync(page).ConfigureAwait(false));
-        if (!reader.SendsRules || (size > ShortListMax && next is not null))
+        if (!reader.SendsRules || (size > RenderedQuery.PageLengthMax && next is not null))
         {
             return (call.JsonInParts(ChunksAsync(call, client, reader, query, size)), index);
         }

@@ -27,10 +27,11 @@ internal static class VariableSnapshot
     /// <summary>Returns a sink that builds a table, and passes it to the callback on commit.</summary>
     public static ISnapshotSink Load(Action<VariableTable> commit) => new Sink(commit);
 
-    private static IEnumerable<byte[]> LinesOf(VariableTable table) =>
-        table.All.Select(LineOf).Prepend(LineOf(new SnapshotHeader(Format, table.Index, table.All.Count)));
+    private static IEnumerable<byte[]> LinesOf(VariableTable table) => table.Entries
+        .Select(static entry => LineOf(entry.Variable))
+        .Prepend(LineOf(new SnapshotHeader(Format, table.Index, table.Entries.Count)));
 
-    private static byte[] LineOf<T>(T value) => [.. VariableJson.Serializer.ToBytes(value), LineEnd];
+    private static byte[] LineOf<T>(T value) => [.. VariableJson.ToBytes(value), LineEnd];
 
     private sealed class Source(IEnumerator<byte[]> lines) : ISnapshotSource
     {
@@ -73,7 +74,7 @@ internal static class VariableSnapshot
 
         public void Verify()
         {
-            if (_line.WrittenCount > 0 || _table.All.Count != _header?.Count)
+            if (_line.WrittenCount > 0 || _table.Entries.Count != _header?.Count)
             {
                 throw new InvalidDataException("the saved variables are incomplete");
             }

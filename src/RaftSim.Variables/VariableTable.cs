@@ -6,14 +6,14 @@ using System.Security.Cryptography;
 namespace RaftSim.Variables;
 
 /// <summary>All variables at one moment. It is immutable, so snapshots and lists read it while commands continue.</summary>
-/// <param name="All">The variables, in the order of their paths.</param>
+/// <param name="Entries">The variables, in the order of their paths.</param>
 /// <param name="Locked">Those with a lock, in the order in which the locks end.</param>
 /// <param name="Index">The index of the last change that clients can see; 0 before the first.</param>
 /// <param name="Checksum">The sum of the variables' hashes, which a change updates without reading the others.</param>
 internal sealed record VariableTable(
-    ImmutableList<Variable> All, ImmutableSortedSet<Variable> Locked, ulong Index, ulong Checksum)
+    ImmutableList<VariableTable.Entry> Entries, ImmutableSortedSet<Variable> Locked, ulong Index, ulong Checksum)
 {
-    private static readonly Comparer<Variable> _byPath = Comparer<Variable>.Create(ByPath);
+    private static readonly Comparer<Entry> _byPath = Comparer<Entry>.Create(static (a, b) => ByPath(a.Variable, b.Variable));
 
     /// <summary>The state before the first command.</summary>
     public static VariableTable Empty { get; } = new(
@@ -26,7 +26,7 @@ internal sealed record VariableTable(
     public Variable? Find(string path)
     {
         int pos = Search(path);
-        return pos >= 0 ? All[pos] : null;
+        return pos >= 0 ? Entries[pos].Variable : null;
     }
 
     /// <summary>Returns the variables whose paths start with a prefix, from a path on, unless the rules hide them.</summary>
@@ -65,28 +65,29 @@ internal sealed record VariableTable(
     public VariableTable With(string path, Variable? next)
     {
         int pos = Search(path);
-        Variable? old = pos < 0 ? null : All[pos];
-        ImmutableSortedSet<Variable> locked = old?.Lock is null ? Locked : Locked.Remove(old);
+        Entry? old = pos < 0 ? null : Entries[pos];
+        ulong hash = next is null ? 0 : HashOf(next);
+        ImmutableSortedSet<Variable> locked = old?.Variable is { Lock: not null } held ? Locked.Remove(held) : Locked;
         return this with
         {
-            All = (old, next) switch
+            Entries = (old, next) switch
             {
-                (null, null) => All,
-                (null, _) => All.Insert(~pos, next),
-                (_, null) => All.RemoveAt(pos),
-                _ => All.SetItem(pos, next),
+                (null, null) => Entries,
+                (null, _) => Entries.Insert(~pos, new(next, hash)),
+                (_, null) => Entries.RemoveAt(pos),
+                _ => Entries.SetItem(pos, new(next, hash)),
             },
             Locked = next?.Lock is null ? locked : locked.Add(next),
-            Checksum = unchecked(Checksum - HashOf(old) + HashOf(next)),
+            Checksum = unchecked(Checksum - (old?.Hash ?? 0) + hash),
         };
     }
 
     private Variable? VariableAt(int pos, string prefix) =>
-        pos < All.Count && All[pos] is var variable && variable.Path.StartsWith(prefix, StringComparison.Ordinal)
+        pos < Entries.Count && Entries[pos].Variable is var variable && variable.Path.StartsWith(prefix, StringComparison.Ordinal)
             ? variable
             : null;
 
-    private int Search(string path) => All.BinarySearch(Variable.ForPath(path), _byPath);
+    private int Search(string path) => Entries.BinarySearch(new(Variable.ForPath(path), Hash: 0), _byPath);
 
     private int LowerBound(string path)
     {
@@ -102,7 +103,9 @@ internal sealed record VariableTable(
         return order != 0 ? order : ByPath(a, b);
     }
 
-    private static ulong HashOf(Variable? variable) => variable is null
-        ? 0
-        : BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(VariableJson.Serializer.ToBytes(variable)));
+    private static ulong HashOf(Variable variable) =>
+        BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(VariableJson.ToBytes(variable)));
+
+    /// <summary>A variable with its hash, which its replacement takes out of the checksum.</summary>
+    internal readonly record struct Entry(Variable Variable, ulong Hash);
 }

@@ -167,6 +167,37 @@ public sealed class VariableStoreTests
         sink.Commit();
     }
 
+    // Servers of different releases compare their checksums.
+    [Fact]
+    public void The_checksum_is_that_of_earlier_releases()
+    {
+        Apply(new SetVariable("a", Blue));
+        Apply(new SetVariable("b", Blue));
+        Apply(new SetVariable("a", new Dictionary<string, string>(StringComparer.Ordinal) { ["<ä>"] = "+\"🌊", [""] = "" }));
+        Apply(new AcquireLock("c", Blue, VariableRules.DefaultLock("id")));
+        Apply(new DeleteVariable("b"));
+
+        Assert.Equal(15462217997198081767UL, _store.GetStateChecksum());
+    }
+
+    // The others run on a thread that also handles heartbeats.
+    [Fact]
+    public void Queries_that_can_take_long_run_beside_commands()
+    {
+        byte[][] quick = [RenderedQuery.Read([.. "a"u8], withLocks: true), RenderedQuery.Page(new("", Limit: 100))];
+        byte[][] slow =
+        [
+            RenderedQuery.Page(new("", Limit: 101)),
+            RenderedQuery.Page(new("", Limit: 1, Rules: [])),
+            Json.ToBytes<VariableQuery>(new ListVariables("", Limit: 1)),
+            Json.ToBytes<VariableQuery>(new ReadVariable(new('a', 2_000))),
+        ];
+
+        Assert.Equal([false, false, true, true, true, true], quick.Concat(slow).Select(IsSlow));
+
+        bool IsSlow(byte[] query) => _store.BeginQuery(query) is not null;
+    }
+
     private AppliedEntry Entry(byte[] payload, int second) =>
         new(new(++_index), default, new((long)_index * 100), default, payload) { ClusterTime = TimeSpan.FromSeconds(second) };
 
