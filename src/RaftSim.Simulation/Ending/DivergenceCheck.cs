@@ -15,6 +15,9 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
     // The servers whose latest report is that their state has diverged.
     private readonly SortedSet<int> _reportingServers = [];
 
+    // The servers whose state has differed from a majority's. A promotion or a demotion can turn that into a tie.
+    private readonly SortedSet<int> _outvotedServers = [];
+
     /// <inheritdoc/>
     public override string Name => "checksums";
 
@@ -61,6 +64,7 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
         while (!HaveResultsSpread() && FirstReportError() is { } error)
         {
             Require(World.Now < end, $"{Bound} after {since}, {error}");
+            RecordOutvotedServers();
             if (isBusy)
             {
                 World.Request(Members[0], NewCommand());
@@ -83,6 +87,23 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
 
     private string? FirstReportError() => Members.Select(ReportError).OfType<string>().FirstOrDefault();
 
+    private void RecordOutvotedServers()
+    {
+        if (World.Leader is int leader && VotesOf(leader) is var votes && Array.Exists(votes, vote => HasMajority(votes, vote)))
+        {
+            _outvotedServers.UnionWith(Members.Where(server => !HasMajority(votes, ServicesOf(server).InjectedDivergence)));
+        }
+    }
+
+    private ulong[] VotesOf(int leader) =>
+    [
+        .. Members.Where(one => World.Status(leader).Configuration.IsVoter(World.Status(one).Self))
+            .Select(one => ServicesOf(one).InjectedDivergence),
+    ];
+
+    private static bool HasMajority(ulong[] votes, ulong variant) =>
+        votes.Count(vote => vote == variant) >= ReferenceRules.Majority(votes.Length);
+
     private string? ReportError(int server)
     {
         if (World.Leader is not int leader
@@ -91,21 +112,19 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
             return $"no leader has evaluated server {server}";
         }
 
-        ulong[] votes =
-        [
-            .. Members.Where(one => World.Status(leader).Configuration.IsVoter(World.Status(one).Self))
-                .Select(one => ServicesOf(one).InjectedDivergence),
-        ];
-        bool diverges = !HasMajority(ServicesOf(server).InjectedDivergence);
-        bool isTie = !Array.Exists(votes, HasMajority);
+        ulong[] votes = VotesOf(leader);
+        bool diverges = !HasMajority(votes, ServicesOf(server).InjectedDivergence);
+        bool isTie = !Array.Exists(votes, vote => HasMajority(votes, vote));
         Divergence reported = observed.Stats.Divergence;
         bool isReported = reported.Index > LogIndex.Zero;
         bool warns = _reportingServers.Contains(server);
         bool isAccurate = diverges ? isReported && warns && !observed.Health.Healthy : !isReported && !warns;
 
-        // A server may have been compared before a second one diverged. The tie then does not replace that verdict.
-        bool mayPrecedeTie = isTie && ServicesOf(server).InjectedDivergence != 0
+        // A server may have been compared before a second one diverged, or before the voters changed. The tie then does not
+        // replace that verdict.
+        bool isOneOfTwo = ServicesOf(server).InjectedDivergence != 0
             && Members.Count(one => ServicesOf(one).InjectedDivergence != 0) > 1;
+        bool mayPrecedeTie = isTie && (isOneOfTwo || _outvotedServers.Contains(server));
         if (isAccurate && (reported.IsTie == isTie || mayPrecedeTie))
         {
             return null;
@@ -113,7 +132,5 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
 
         return $"server {server} {(diverges ? "diverges" : "is correct")} and {(isTie ? "no" : "a")} state has a majority, but "
             + $"its leader finds {reported}, and it {(warns ? "warns" : "does not warn")}";
-
-        bool HasMajority(ulong variant) => votes.Count(vote => vote == variant) >= ReferenceRules.Majority(votes.Length);
     }
 }
