@@ -22,7 +22,7 @@ public sealed class IndependentCheckerTests
         "Digest.OfState",
         "Divergence.get_IsDetected", "Divergence.get_IsVersionSkew",
         "ISnapshotSink.Commit", "ISnapshotSink.Write",
-        "IStateMachine.GetStateChecksum",
+        "IStateMachine.BeginRestore", "IStateMachine.Capture", "IStateMachine.GetStateChecksum",
         "IStateMachine.RequiredVersion", "IStateMachine.ValidateCommand", "IStateMachine.get_CodeVersion",
         "IStateMachine.get_IsAddedLater",
         "RaftNode.EntryAt", "RaftNode.TermAt", "RaftNode.get_Status",

@@ -10,6 +10,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests commands that reach a server through a TLS proxy.</summary>
+[TestGroup(TestGroup.Bursty)]
 public sealed class CertificateTests : IDisposable
 {
     private static readonly string[] _command = ["operator", "autopilot", "get-config", "-json"];

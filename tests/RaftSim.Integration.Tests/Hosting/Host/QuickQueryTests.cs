@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Collections.Concurrent;
-using System.Diagnostics;
+using Microsoft.Extensions.Time.Testing;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -12,6 +12,7 @@ public sealed class QuickQueryTests : IDisposable
     private const byte Blocks = 1;
     private const byte Throws = 2;
 
+    private readonly FakeTimeProvider _time = new();
     private readonly CountingMachine _machine = new();
     private readonly TaskCompletionSource _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ApplyStage _stage;
@@ -22,6 +23,7 @@ public sealed class QuickQueryTests : IDisposable
         {
             OnPosted = static () => { },
             Observer = _machine,
+            Time = _time,
         };
 
     public void Dispose()
@@ -75,11 +77,7 @@ public sealed class QuickQueryTests : IDisposable
     public async Task After_a_time_slice_the_apply_thread_takes_over()
     {
         await BorrowAsync();
-        _machine.OnQuery = static () =>
-        {
-            long start = Stopwatch.GetTimestamp();
-            SpinWait.SpinUntil(() => Stopwatch.GetElapsedTime(start).TotalMilliseconds >= 1);
-        };
+        _machine.OnQuery = () => _time.Advance(TimeSpan.FromMilliseconds(1));
         Task<(string? Thread, int Applied)> first = Ask(), second = Ask();
 
         Assert.True(_stage.TryRunQuickQueries());
@@ -94,14 +92,20 @@ public sealed class QuickQueryTests : IDisposable
     {
         await BorrowAsync();
         _ = Ask();
-        Task<bool> attempt;
-        lock (_machine.Gate)
+        TaskCompletionSource isHeld = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        Task<bool> reader = TestBed.OnThreadAsync(() =>
         {
-            attempt = TestBed.OnThreadAsync(_stage.TryRunQuickQueries);
-            Assert.True(SpinWait.SpinUntil(() => attempt.IsCompleted, Wait.Timeout));
-        }
+            lock (_machine.Gate)
+            {
+                isHeld.SetResult();
+                return _machine.MayEnd.Wait(Wait.Timeout * 2);
+            }
+        });
+        await isHeld.Task.DefaultTimeout();
 
-        Assert.False(await attempt);
+        Assert.False(await TestBed.OnThreadAsync(_stage.TryRunQuickQueries).DefaultTimeout());
+        _machine.MayEnd.Set();
+        await reader.DefaultTimeout();
     }
 
     [Fact]

@@ -39,11 +39,16 @@ public sealed class WorkQueueTests
     {
         WorkQueue<int> queue = new();
         List<int> handled = [];
+        using SemaphoreSlim pairs = new(0);
         Task<bool> consumer = TestBed.OnThreadAsync(() =>
         {
             while (queue.TryTake(out int item))
             {
                 handled.Add(item);
+                if (item % 2 == 1)
+                {
+                    pairs.Release();
+                }
             }
 
             return true;
@@ -61,7 +66,7 @@ public sealed class WorkQueueTests
                 queue.Return();
             }
 
-            Assert.True(SpinWait.SpinUntil(() => queue.Count == 0, Wait.Timeout));
+            await pairs.WaitAsync().DefaultTimeout();
         }
 
         queue.Complete();
