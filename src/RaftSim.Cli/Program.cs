@@ -5,7 +5,7 @@ using RaftSim.Cli.Processes;
 Signals.ResetInherited();
 if (args is ["var" or "status" or "operator" or "acl", ..] or ["server", "members", ..])
 {
-    SystemAuthorities.SkipIfUnused();
+    SystemCertificateAuthorities.SkipIfUnused();
     ClientWarmUp.Begin();
 }
 

@@ -8,7 +8,7 @@ namespace RaftSim.Cli.Api;
 /// The system's certificate authorities. On Linux, .NET parses all of them before it verifies its first certificate, even against
 /// other CAs. That takes longer than all the rest of a client command.
 /// </summary>
-internal static partial class SystemAuthorities
+internal static partial class SystemCertificateAuthorities
 {
     // OpenSSL's variables are the only way to name other files, and .NET's own copy of the environment does not reach it.
     private static readonly string[] _locations = ["SSL_CERT_FILE", "SSL_CERT_DIR"];
