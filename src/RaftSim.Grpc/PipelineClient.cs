@@ -93,9 +93,9 @@ internal sealed class PipelineClient : IAsyncDisposable
 
             await _call.RequestStream.WriteAsync(batch).ConfigureAwait(false);
         }
-        catch (RpcException e) when (e.StatusCode is StatusCode.Cancelled || ProtocolMap.IsDenial(e.Status))
+        catch (Exception e) when (IsEndOfCall(e))
         {
-            // The call is over. Its reader learns why, and fails the requests.
+            // The call's reader learns why it is over, such as a denial, and fails the requests.
         }
         catch (Exception e)
         {
@@ -165,6 +165,11 @@ internal sealed class PipelineClient : IAsyncDisposable
                 : _closedError);
         }
     }
+
+    // gRPC passes on the exceptions of a request stream that the server has reset, until it knows the call's status.
+    private static bool IsEndOfCall(Exception e) => e is RpcException { Status: var status }
+        ? status.StatusCode is StatusCode.Cancelled || ProtocolMap.IsDenial(status)
+        : e is IOException or ObjectDisposedException or OperationCanceledException;
 
     private static string MessageOf(Exception e) =>
         e is RpcException { Status: { } status } ? status.DebugException?.GetBaseException().Message ?? status.Detail : e.Message;

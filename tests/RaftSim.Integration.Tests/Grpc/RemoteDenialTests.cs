@@ -10,6 +10,8 @@ using RaftSim.Integration.Tests.Http;
 using RaftSim.Integration.Tests.Http.Access;
 using RaftSim.Runtime;
 using RaftSim.Server;
+using ReplyBatch = RaftSim.Grpc.Protocol.ReplyBatch;
+using RequestBatch = RaftSim.Grpc.Protocol.RequestBatch;
 
 namespace RaftSim.Integration.Tests.Grpc;
 
@@ -44,6 +46,22 @@ public sealed class RemoteDenialTests
         Assert.Equal(0, server.Unseen);
     }
 
+    [Theory]
+    [InlineData(typeof(IOException))]
+    [InlineData(typeof(OperationCanceledException))]
+    public async Task A_write_that_fails_before_the_denial_is_read_does_not_hide_it(Type failure)
+    {
+        ResetStream stream = new((Exception)Activator.CreateInstance(failure)!);
+        await using PipelineClient client = new(
+            new(stream, stream, Task.FromResult(Metadata.Empty), static () => default, static () => [], static () => { }), "s1");
+
+        Task<ServerReply> reply = client.SendAsync(_command);
+        stream.End.SetException(new RpcException(new(StatusCode.PermissionDenied, "HTTP status code: 403")));
+
+        ErrorReply error = Assert.IsType<ErrorReply>(await reply.DefaultTimeout());
+        Assert.Equal((1, ServerErrorKind.Refused, ReasonCode.NotPermitted), (stream.Writes, error.Kind, error.Reason));
+    }
+
     [Fact]
     public async Task A_denial_after_the_call_was_accepted_leaves_the_outcome_unknown()
     {
@@ -69,6 +87,28 @@ public sealed class RemoteDenialTests
         SecretAuthentication.AddTo(builder.Services);
         add?.Invoke(builder.Services);
         return builder.Build();
+    }
+
+    // A call whose request stream the server has reset. Its status arrives when the test says so.
+    private sealed class ResetStream(Exception failure) : IClientStreamWriter<RequestBatch>, IAsyncStreamReader<ReplyBatch>
+    {
+        public TaskCompletionSource<bool> End { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public int Writes { get; private set; }
+
+        public WriteOptions? WriteOptions { get; set; }
+
+        public ReplyBatch Current => new();
+
+        public Task WriteAsync(RequestBatch message)
+        {
+            Writes++;
+            return Task.FromException(failure);
+        }
+
+        public Task CompleteAsync() => Task.CompletedTask;
+
+        public Task<bool> MoveNext(CancellationToken cancellationToken) => End.Task;
     }
 
     // Ends a call once the server has received a request from it.
