@@ -41,7 +41,7 @@ public sealed class TidySourceTests
     [Fact]
     public void The_simulator_reads_codes_and_no_texts() => AssertRule(
         SourceRules.ReadTexts,
-        "src/RaftSim.Simulation/Checkers", "src/RaftSim.Simulation/Runs/States", "src/RaftSim.Simulation/Faults");
+        "src/RaftSim.Simulation/Checkers", "src/RaftSim.Simulation/Faults");
 
     // A checker only watches. What acts on a world is a fault, the workload or a step of SeedRun.
     [Fact]
