@@ -4,6 +4,7 @@ using RaftSim.Cli.Output;
 using RaftSim.Cli.Processes;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Campaigns;
+using RaftSim.Verification.Campaigns;
 
 namespace RaftSim.Cli.Campaigns;
 
@@ -51,7 +52,8 @@ internal static class CampaignReport
         // Seeds, states and faults that one shard lacks may be covered by another, so only the merged report checks them.
         int checksExitCode = request.FullRange is null
             ? Math.Max(
-                CampaignChecks.RequireSeeds(record, PrintError), CampaignChecks.CheckCoverage(request, campaign, PrintError))
+                CampaignChecks.RequireSeeds(record, PrintError),
+                CampaignChecks.CheckCoverage(record, request.Requirements, PrintError))
             : 0;
         if (campaign.Failures.Count == 0 && checksExitCode == 0)
         {

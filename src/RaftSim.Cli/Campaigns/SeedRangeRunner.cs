@@ -3,7 +3,7 @@ using RaftSim.Cli.Commands;
 using RaftSim.Cli.Output;
 using RaftSim.Cli.Processes;
 using RaftSim.Simulation;
-using RaftSim.Simulation.Campaigns;
+using RaftSim.Verification.Campaigns;
 using Spectre.Console;
 
 namespace RaftSim.Cli.Campaigns;

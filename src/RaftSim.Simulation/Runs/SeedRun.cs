@@ -233,17 +233,15 @@ internal sealed class SeedRun(SimWorld world)
     }
 
     /// <summary>The same as <see cref="Run"/> up to the end of the faults. The cluster need not recover.</summary>
-    public SimulationResult RunWithoutRecovery(Duration duration)
+    /// <param name="duration">The length of the run.</param>
+    /// <param name="shortcut">Runs the first part of that time, and may skip the rest; null for none.</param>
+    public SimulationResult RunWithoutRecovery(Duration duration, Action? shortcut)
     {
         try
         {
             Begin(duration);
             Duration end = world.Now + duration;
-            if (!world.Has(Profile.Checked))
-            {
-                new QuiescenceDetector(world, Backend!.Scenario).RunUntilQuiescent();
-            }
-
+            shortcut?.Invoke();
             world.RunFor(end - world.Now);
             world.Checkers.Times.End();
         }

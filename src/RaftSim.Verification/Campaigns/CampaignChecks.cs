@@ -1,10 +1,9 @@
 using System.Globalization;
-using RaftSim.Cli.Commands;
 using RaftSim.Simulation;
-using RaftSim.Simulation.Campaigns;
 using RaftSim.Simulation.Faults;
+using RaftSim.Simulation.Timing;
 
-namespace RaftSim.Cli.Campaigns;
+namespace RaftSim.Verification.Campaigns;
 
 /// <summary>
 /// The final checks of a campaign beyond invariant violations: missing seeds, fault and state coverage, and timing requirements.
@@ -38,23 +37,25 @@ internal static class CampaignChecks
     /// <summary>
     /// Reports faults never injected, states never reached and violated timing requirements; returns the exit code.
     /// </summary>
-    public static int CheckCoverage(SimulationRequest request, SimCampaign campaign, Action<string> report)
+    public static int CheckCoverage(CampaignRecord record, IEnumerable<Requirement> requirements, Action<string> report)
     {
+        SimCampaign campaign = record.Campaign;
+
         // If a fault was never injected in any world, the run has not shown that the cluster survives it. With a custom
         // number of servers or zones, some of the swarm's fault kinds cannot be injected.
-        bool isDefaultShape = request is { Servers: null, Zones: null };
-        bool expectsAllFaults = !request.Faults.IsSwarm || (isDefaultShape && campaign.Worlds >= CoverageSeedsMin);
-        IReadOnlyList<FaultKind> neverInjected = expectsAllFaults ? campaign.NeverStruck(request.Faults.Kinds) : [];
+        bool isDefaultShape = record is { Servers: null, Zones: null };
+        bool expectsAllFaults = !record.Faults.IsSwarm || (isDefaultShape && campaign.Worlds >= CoverageSeedsMin);
+        IReadOnlyList<FaultKind> neverInjected = expectsAllFaults ? campaign.NeverStruck(record.Faults.Kinds) : [];
         if (neverInjected.Count > 0)
         {
-            report(request.Faults.IsSwarm
+            report(record.Faults.IsSwarm
                 ? $"FAILED: faults that never occurred in any of these worlds: {Join(neverInjected.Select(FaultCounts.NameOf))}"
                 : $"FAILED: {MissingFaults.Name}: {MissingFaults.DescribeCampaign(neverInjected)}");
         }
 
         // The same holds for a state that none of a very large number of worlds has reached.
         IReadOnlyList<SimState> unreached = isDefaultShape
-            ? campaign.Reached.OwedBy(campaign.Worlds, request.Faults, request.Duration)
+            ? campaign.Reached.OwedBy(campaign.Worlds, record.Faults, record.Duration)
             : [];
         if (unreached.Count > 0)
         {
@@ -62,8 +63,7 @@ internal static class CampaignChecks
                 $"FAILED: states that were never reached in any of these worlds: {Join(unreached.Select(StatesReached.NameOf))}");
         }
 
-        string[] violations =
-            [.. request.Requirements.Select(requirement => requirement.Breach(campaign.Times)).OfType<string>()];
+        string[] violations = [.. requirements.Select(requirement => requirement.Breach(campaign.Times)).OfType<string>()];
         foreach (string violation in violations)
         {
             report($"FAILED: {violation}");

@@ -1,8 +1,10 @@
 using System.Globalization;
 using System.Text.Json.Serialization;
+using RaftSim.Simulation;
+using RaftSim.Simulation.Campaigns;
 using RaftSim.Simulation.Timing;
 
-namespace RaftSim.Simulation.Campaigns;
+namespace RaftSim.Verification.Campaigns;
 
 /// <summary>The JSON form of a <see cref="CampaignRecord"/>. The property names are the file format.</summary>
 internal sealed record CampaignDto
@@ -118,8 +120,43 @@ internal sealed record CampaignDto
         Read(nameof(Requested), Requested, record.Requested);
         Require(record.Seeds.Count == Worlds,
             $"the number of worlds, {Worlds}, differs from the number of seeds, {record.Seeds.Count}");
-        record.Campaign.Merge(this);
+        Fill(record.Campaign);
         return record;
+    }
+
+    private void Fill(SimCampaign campaign)
+    {
+        Require(UInt128.TryParse(TraceSum, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out UInt128 sum),
+            $"TraceSum \"{TraceSum}\" is not a hexadecimal number");
+        campaign.TraceSum = sum;
+        campaign.Worlds = Worlds;
+        campaign.Unrecoverable = Unrecoverable;
+        campaign.Simulated = new Duration(SimulatedNanos);
+        campaign.Events = Events;
+        campaign.Times.Commands.Add(Commands.ToHistogram());
+        campaign.Times.Failovers.Add(Failovers.ToHistogram());
+        campaign.Times.RecordUnavailability(new Duration(StandstillNanos));
+
+        // Files up to release 0.12.0 count a fault that no longer exists.
+        foreach ((string name, long count) in Struck.Where(static struck => struck.Key is not "old-release"))
+        {
+            Require(FaultCounts.TryFind(name, out FaultKind kind), $"Struck: there is no fault \"{name}\"");
+            campaign.Faults.Add(kind, count);
+        }
+
+        foreach (string name in Reached)
+        {
+            Require(StatesReached.TryFind(name, out SimState state), $"Reached: there is no state \"{name}\"");
+            campaign.Reached = campaign.Reached.With(state);
+        }
+
+        SortedDictionary<string, ulong> notChecked = Unchecked ?? [with(StringComparer.Ordinal)];
+        if (Unchecked is null && Unrecoverable > 0)
+        {
+            notChecked[$"recovery, because {SeedRun.LostDisks}"] = Unrecoverable;
+        }
+
+        campaign.AddRecorded(Sometimes, Judged, notChecked, Failures.Select(static failure => failure.ToFailure()));
     }
 
     private static void Read(string name, IReadOnlyList<string> ranges, SeedSet seeds)

@@ -1,8 +1,9 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using RaftSim.Simulation;
 
-namespace RaftSim.Simulation.Campaigns;
+namespace RaftSim.Verification.Campaigns;
 
 /// <summary>
 /// The results of one shard of a campaign, with its seeds and world settings. Shards from several machines can be merged; the

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace RaftSim.Simulation.Campaigns;
+namespace RaftSim.Verification.Campaigns;
 
 /// <summary>A set of seeds. It stores ranges, so a million consecutive seeds take one entry.</summary>
 internal sealed class SeedSet

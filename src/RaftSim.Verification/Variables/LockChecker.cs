@@ -1,7 +1,7 @@
 using RaftSim.Simulation.Checkers;
 using RaftSim.Variables;
 
-namespace RaftSim.Cli.Commands.Simulated;
+namespace RaftSim.Verification.Variables;
 
 /// <summary>A successful request as its client observed it. Times are global virtual time, not any server's clock.</summary>
 /// <param name="Path">The variable.</param>
@@ -59,10 +59,10 @@ internal sealed class LockChecker
     private static readonly Duration _retention = Duration.Seconds(90);
 
     private readonly List<LockObservation> _history = [];
-    private readonly Dictionary<string, Duration> _releasedAt = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, Duration> _releasedAt = new(StringComparer.Ordinal);
 
     /// <summary>Returns the items that a client writes, which record its lock id.</summary>
-    public static Dictionary<string, string> ItemsOf(string lockId) => new(StringComparer.Ordinal) { [WriterKey] = lockId };
+    public static SortedDictionary<string, string> ItemsOf(string lockId) => new(StringComparer.Ordinal) { [WriterKey] = lockId };
 
     /// <summary>Returns the lock id of a variable if its holder wrote or kept the items, otherwise null.</summary>
     public static string? OwnerOf(Variable? variable) => variable?.Lock?.Terms.Id is { } id

@@ -4,7 +4,7 @@ using RaftSim.Simulation;
 using RaftSim.Simulation.Checkers;
 using RaftSim.Variables;
 
-namespace RaftSim.Cli.Commands.Simulated;
+namespace RaftSim.Verification.Variables;
 
 /// <summary>
 /// Simulated clients that compete for locks. A holder renews, reads, writes, releases, or sleeps, often until after its lock has
@@ -22,7 +22,7 @@ internal sealed class LockClients : ISimCaller
     private readonly LockChecker _checker = new();
     private readonly List<Call> _pending = [];
     private readonly List<Holder> _holders = [];
-    private readonly Dictionary<string, ulong> _indexes = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, ulong> _indexes = new(StringComparer.Ordinal);
     private int _acquires;
 
     /// <inheritdoc/>

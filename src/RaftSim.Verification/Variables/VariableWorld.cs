@@ -1,8 +1,9 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using RaftSim.Simulation;
 using RaftSim.Variables;
 
-namespace RaftSim.Cli.Commands.Simulated;
+namespace RaftSim.Verification.Variables;
 
 /// <summary>Runs the variable store in a simulated cluster: <c>simulate --variables</c>.</summary>
 internal static class VariableWorld
@@ -11,9 +12,9 @@ internal static class VariableWorld
     public const string Option = " --variables";
 
     /// <summary>The variables that clients lock.</summary>
-    public static IReadOnlyList<string> LockPaths { get; } = ["locks/a", "locks/b", "locks/c", "locks/d/1", "locks/d/2"];
+    public static ImmutableArray<string> LockPaths { get; } = ["locks/a", "locks/b", "locks/c", "locks/d/1", "locks/d/2"];
 
-    private static IReadOnlyList<string> Paths { get; } = ["app", "app/a", "app/b", "app/b/1", "other", .. LockPaths];
+    private static ImmutableArray<string> Paths { get; } = ["app", "app/a", "app/b", "app/b/1", "other", .. LockPaths];
 
     /// <summary>Replaces the state machine and the workload.</summary>
     public static SimOptions Adjust(SimOptions options) => options with
@@ -30,7 +31,7 @@ internal static class VariableWorld
     private static byte[] MakeCommand(Prng random)
     {
         string path = random.Chance(1, 50) ? "no path" : random.Pick(Paths);
-        Dictionary<string, string> items =
+        SortedDictionary<string, string> items =
             new(StringComparer.Ordinal) { ["n"] = random.Below(1_000).ToString(CultureInfo.InvariantCulture) };
         ulong? cas = random.Pick<ulong?>([null, null, 0, random.Below(100)]);
         return VariableJson.Serializer.ToBytes<VariableCommand>(

@@ -1,7 +1,7 @@
+using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Reports;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.WhatIf.Advisor;
 
 /// <summary>The remedies for a scenario in which the cluster is lost or an expectation fails.</summary>
 /// <param name="WorkingRemedies">Each remedy that works in all runs, as a sentence, with its cost and outcome.</param>
@@ -19,7 +19,7 @@ internal sealed record Advice(
         { IsPartial: true } => ["Partial advice: the search was interrupted before all remedies were tried."],
         { WorkingRemedies.Count: 0, TriedKinds.Count: 0 } => ["None of the usual remedies applies to this scenario.", LastResort],
         { WorkingRemedies.Count: 0 } =>
-            [$"None of these works with a margin, alone or in pairs: {ReportText.Join([.. TriedKinds])}.", LastResort],
+            [$"None of these works with a margin, alone or in pairs: {NameList.Join([.. TriedKinds])}.", LastResort],
         _ => [$"Each also holds if servers take up to {TimingJitter.StartDelayMax} to start, and steps come somewhat "
             + "early or late."],
     };

@@ -1,7 +1,6 @@
-using RaftSim.Cli.Commands.WhatIf;
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Reports;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.WhatIf.Advisor;
 
 /// <summary>One of the standard failure scenarios that <c>--check-up</c> runs.</summary>
 /// <param name="Name">The machine-readable kind of scenario.</param>

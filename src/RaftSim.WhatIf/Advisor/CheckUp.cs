@@ -1,8 +1,7 @@
-using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Reports;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.WhatIf.Advisor;
 
 /// <summary>The results of the standard failure scenarios for one cluster.</summary>
 /// <param name="Cluster">The base scenario, without any steps.</param>
@@ -34,7 +33,7 @@ internal sealed record CheckUp(WhatIfScenario Cluster, int Tolerance, IReadOnlyL
     public static string PacingNote => "The rolling plans let autopilot finish each step, as the runbook does.";
 
     /// <summary>The number of runs of each scenario.</summary>
-    public int Runs => SeedList.Of(Cluster.Arguments).Length;
+    public int Runs => Cluster.Seeds.Length;
 
     /// <summary>The scenarios that the cluster should have passed, and did not.</summary>
     public IReadOnlyList<Check> Failures => [.. Checks.Where(static check => check.Result is Check.Failed)];
@@ -61,14 +60,14 @@ internal sealed record CheckUp(WhatIfScenario Cluster, int Tolerance, IReadOnlyL
     };
 
     /// <summary>Runs the scenarios, the remedies for those that fail, and the search for a runbook.</summary>
-    public static CheckUp Run(WhatIfInput input, WhatIfScenario cluster, WhatIfRunner runner)
+    public static CheckUp Run(IWhatIfInput input, WhatIfScenario cluster, IWhatIfRunner runner)
     {
-        ulong[] seed = SeedList.Of(cluster.Arguments)[..1];
+        ulong[] seed = cluster.Seeds[..1];
         RunReport[] idleRuns =
-            runner.Run(_ => cluster.Scenario with { Duration = WhatIfInput.FirstEventTime }, seed, "tolerance");
+            runner.Run(_ => cluster.Scenario with { Duration = WhatIfScenario.FirstEventTime }, seed, "tolerance");
         if (idleRuns is not [RunReport idle])
         {
-            throw new UsageException("interrupted before the first scenario");
+            throw new WhatIfException("interrupted before the first scenario");
         }
 
         int tolerance = Math.Min(idle.Lines[^1].FailureTolerance, idle.After.Tolerance);
@@ -77,7 +76,7 @@ internal sealed record CheckUp(WhatIfScenario Cluster, int Tolerance, IReadOnlyL
         // Every scenario is parsed before the first one runs, so that errors are reported immediately.
         WhatIfScenario?[] scenarios =
             Array.ConvertAll(checks, check => check.Arguments is { } arguments ? input.BuildScenario(arguments) : null);
-        bool hasRunbook = !cluster.Arguments.Has(WhatIfOptions.NoAdvice);
+        bool hasRunbook = !cluster.Arguments.Has(OptionNames.NoAdvice);
         runner.StepCount = scenarios.Count(static whatIf => whatIf is not null) + (hasRunbook ? Runbook.StepCount : 0);
         checks = [.. checks.Zip(scenarios, (check, whatIf) => whatIf is null ? check : RunCheck(check, whatIf))];
         checks = Array.ConvertAll(checks, check =>
@@ -86,13 +85,13 @@ internal sealed record CheckUp(WhatIfScenario Cluster, int Tolerance, IReadOnlyL
         return new(cluster, tolerance, checks, runner.IsInterrupted)
         {
             Waits = waits,
-            Warnings = [.. SettingWarnings.Of(cluster, idle.Voters.Count)],
+            Warnings = [.. RiskySettings.Of(cluster, idle.Voters.Count)],
         };
 
         Check RunCheck(Check check, WhatIfScenario whatIf)
         {
             runner.BeginStep();
-            whatIf = whatIf with { IsSymmetric = whatIf.Arguments.ValueOf(WhatIfOptions.Rolling) is null };
+            whatIf = whatIf with { IsSymmetric = whatIf.Arguments.ValueOf(OptionNames.Rolling) is null };
             return check with { Outcome = WhatIfOutcome.Of(input, whatIf, runner, check.Title) };
         }
     }
@@ -119,15 +118,15 @@ internal sealed record CheckUp(WhatIfScenario Cluster, int Tolerance, IReadOnlyL
             ? new("partition", "A partition") { SkipReason = "there is only one voter" }
             : new("partition", $"A partition isolates {voters / 2} of {voters} voters")
             {
-                Arguments = baseArgs.With(WhatIfOptions.Isolate, $"any {voters / 2} voters"),
+                Arguments = baseArgs.With(OptionNames.Isolate, $"any {voters / 2} voters"),
                 MayBeLost = voters / 2 > tolerance,
             };
 
         Check Roll(string name, string title, string plan) =>
-            new(name, title) { Arguments = baseArgs.With(WhatIfOptions.Rolling, plan) };
+            new(name, title) { Arguments = baseArgs.With(OptionNames.Rolling, plan) };
 
         Check Kill(string name, string title, string selector) =>
-            new(name, title) { Arguments = baseArgs.With(WhatIfOptions.Kill, selector) };
+            new(name, title) { Arguments = baseArgs.With(OptionNames.Kill, selector) };
 
         static string VotersDie(int count) => count == 1 ? "1 voter dies" : $"{count} voters die";
     }

@@ -1,8 +1,7 @@
 using System.Globalization;
-using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.WhatIf.Advisor;
 
 /// <summary><c>--spacing</c>, <c>--one-at-a-time</c> and <c>--remove-dead</c>: make a scenario's steps more cautious.</summary>
 internal static class Pacing
@@ -22,7 +21,7 @@ internal static class Pacing
         // A server that is down or is still a non-voter is the result of a previous action.
         bool isUnstable =
             whatIf.Scenario.Cluster.Servers.Any(static server => server.IsDead || server.NonVoterHealthyFor is not null);
-        Duration? previous = isUnstable ? WhatIfInput.FirstEventTime : null;
+        Duration? previous = isUnstable ? WhatIfScenario.FirstEventTime : null;
         foreach (StepGroup group in isOneAtATime ? Split(whatIf, stepGroups) : stepGroups)
         {
             now += group.Gap;
@@ -42,7 +41,7 @@ internal static class Pacing
 
         Duration rest = whatIf.Scenario.Duration - (stepGroups.Length == 0 ? Duration.Zero : stepGroups[^1].Lines[0].At);
         string change = isOneAtATime ? $"one server at a time, {spacing} apart" : $"at least {spacing} before each outage";
-        return whatIf.Modify(WhatIfOptions.Spacing, change, whatIf.Scenario with { Duration = now + rest }, lines);
+        return whatIf.Modify(OptionNames.Spacing, change, whatIf.Scenario with { Duration = now + rest }, lines);
     }
 
     /// <summary>Removes the servers that are down shortly before each outage, if there can be any.</summary>
@@ -62,7 +61,7 @@ internal static class Pacing
             lines.AddRange(group.Lines);
         }
 
-        return whatIf.Modify(WhatIfOptions.RemoveDead, "dead servers are removed first", whatIf.Scenario, lines);
+        return whatIf.Modify(OptionNames.RemoveDead, "dead servers are removed first", whatIf.Scenario, lines);
     }
 
     private static StepGroup[] GroupsOf(WhatIfScenario whatIf)

@@ -1,11 +1,8 @@
-using System.CommandLine;
 using System.Globalization;
 using RaftSim.Autopilot;
-using RaftSim.Cli.Commands;
-using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.WhatIf.Advisor;
 
 /// <summary>
 /// The obvious remedies for a scenario. None of them omits a failure, shortens one, or relaxes an expectation.
@@ -50,10 +47,10 @@ internal sealed class Remedies(WhatIfScenario whatIf)
 
         yield return Kind("more time between the steps", times, time => WaitRemedy(
             "before each step that takes servers out", time,
-            arguments => arguments.With(WhatIfOptions.Spacing, time.ToString())));
+            arguments => arguments.With(OptionNames.Spacing, time.ToString())));
         yield return Kind("one server at a time", times, time => WaitRemedy(
             "take the servers out one at a time; before each", time,
-            arguments => arguments.With(WhatIfOptions.OneAtATime).With(WhatIfOptions.Spacing, time.ToString())));
+            arguments => arguments.With(OptionNames.OneAtATime).With(OptionNames.Spacing, time.ToString())));
 
         // Without force-leave, Nomad's leader can admit and promote a dead server again while gossip lists it as alive.
         string commands = whatIf.Product == Product.RaftSim
@@ -62,7 +59,7 @@ internal sealed class Remedies(WhatIfScenario whatIf)
         yield return new("removing dead servers first", [new(
             $"remove dead servers before the next one goes down, with {commands}",
             "an operator must act in time, and a removed server must join again",
-            static arguments => arguments.With(WhatIfOptions.RemoveDead))]);
+            static arguments => arguments.With(OptionNames.RemoveDead))]);
     }
 
     private Remedy WaitRemedy(string occasion, Duration estimate, Func<WhatIfArguments, WhatIfArguments> apply) =>
@@ -70,9 +67,9 @@ internal sealed class Remedies(WhatIfScenario whatIf)
 
     private IEnumerable<RemedyKind> ClusterKinds()
     {
-        int before = int.Parse(whatIf.Arguments.ValueOf(WhatIfOptions.MoreServers) ?? "0", CultureInfo.InvariantCulture);
+        int before = int.Parse(whatIf.Arguments.ValueOf(OptionNames.MoreServers) ?? "0", CultureInfo.InvariantCulture);
         bool hasClusterSource =
-            whatIf.Arguments.ScenarioSource is not null || whatIf.Arguments.ValueOf(WhatIfOptions.From) is not null;
+            whatIf.Arguments.ScenarioSource is not null || whatIf.Arguments.ValueOf(OptionNames.From) is not null;
         bool addsZones = whatIf.Zones.Length is > 0 and < ScaleOut.ZonesMin;
 
         // An even number of voters tolerates no more failures than one less.
@@ -86,7 +83,7 @@ internal sealed class Remedies(WhatIfScenario whatIf)
         {
             yield return new("a third zone", [new(
                 "spread the servers over 3 zones", "a third site",
-                static arguments => arguments.With(WhatIfOptions.Zones, "3"))]);
+                static arguments => arguments.With(OptionNames.Zones, "3"))]);
         }
 
         Remedy AddServers(int more)
@@ -98,8 +95,8 @@ internal sealed class Remedies(WhatIfScenario whatIf)
                 $"run {more} more server{plural}, {total} in all{zones}",
                 $"{more} more machine{plural}, to which every write is sent",
                 arguments => hasClusterSource || before > 0 || addsZones
-                    ? arguments.With(WhatIfOptions.MoreServers, $"{before + more}")
-                    : arguments.With(WhatIfOptions.Servers, $"{total}"));
+                    ? arguments.With(OptionNames.MoreServers, $"{before + more}")
+                    : arguments.With(OptionNames.Servers, $"{total}"));
         }
     }
 
@@ -111,7 +108,7 @@ internal sealed class Remedies(WhatIfScenario whatIf)
         Duration[] shorter = [Duration.Seconds(10), Duration.Seconds(5), Duration.Seconds(1)];
         Duration[] longer = [Duration.Seconds(10), Duration.Seconds(30)];
         int oddVoters = EligibleVoters % 2 == 0 ? EligibleVoters - 1 : EligibleVoters;
-        ulong[] quorums = [3, (ulong)oddVoters, 0];
+        ulong[] quorums = [3, (ulong)Math.Max(oddVoters, 0), 0];
         ulong[] trailingLogs = [1_000, 10_000];
         yield return Setting(nameof(_config.CleanupDeadServers), [Flag(!_config.CleanupDeadServers)]);
         yield return Setting(nameof(_config.MinQuorum),
@@ -175,20 +172,15 @@ internal sealed class Remedies(WhatIfScenario whatIf)
         return _cluster.Added > 0 ? NamesAll(outages) : outages.GroupBy(static line => line.At).Any(NamesAll);
 
         bool NamesAll(IEnumerable<TimedLine> lines) =>
-            lines.SelectMany(static line => line.Tokens).ToHashSet(StringComparer.OrdinalIgnoreCase).IsSupersetOf(names);
+            !names.Except(lines.SelectMany(static line => line.Tokens), StringComparer.OrdinalIgnoreCase).Any();
     }
 
     private bool AnyStepHas(VerbTraits trait) => whatIf.Lines.Any(line => line.Has(trait));
 
     private static string Flag(bool value) => value ? "true" : "false";
 
-    private RemedyKind Setting<T>(string name, IEnumerable<T> values)
-    {
-        Option option = AutopilotConfigCommands.Options
-            .Single(setting => string.Equals(setting.Name, name, StringComparison.Ordinal)).Option;
-        return Kind(name, values, value => new(
-            $"set {name} to {value}", CostOf(name, value), arguments => arguments.With(option, $"{value}")));
-    }
+    private RemedyKind Setting<T>(string name, IEnumerable<T> values) => Kind(name, values, value => new(
+        $"set {name} to {value}", CostOf(name, value), arguments => arguments.With(OptionNames.OfSetting(name), $"{value}")));
 
     private RemedyKind Timing<T>(string name, IEnumerable<T> values) => Kind(name, values, value => new(
         $"set {name} to {value} on every server", $"every server must restart, and {CostOf(name, value)}",

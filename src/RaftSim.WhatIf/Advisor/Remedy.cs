@@ -1,6 +1,4 @@
-using RaftSim.Cli.Commands.WhatIf;
-
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.WhatIf.Advisor;
 
 /// <summary>A change of settings or procedure that may let a cluster survive a scenario.</summary>
 /// <param name="Text">What the operator would do, starting in lower case.</param>

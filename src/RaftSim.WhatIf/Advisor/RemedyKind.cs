@@ -1,4 +1,4 @@
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.WhatIf.Advisor;
 
 /// <summary>Remedies that differ only by a value.</summary>
 /// <param name="Name">What they change.</param>

@@ -1,20 +1,18 @@
-using RaftSim.Cli.Commands.WhatIf;
-using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Reports;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.WhatIf.Advisor;
 
 /// <summary>
 /// Finds the remedies that work, by running them. A remedy works if the cluster survives and meets all expectations under every
 /// seed of the scenario, and in 100 more runs with timing jitter (<see cref="TimingJitter"/>). The seeds that have failed run
 /// first, so a useless remedy usually costs one run.
 /// </summary>
-internal sealed class RemedySearch(WhatIfInput input, WhatIfOutcome failed, WhatIfRunner runner)
+internal sealed class RemedySearch(IWhatIfInput input, WhatIfOutcome failed, IWhatIfRunner runner)
 {
     private const int PairsMax = 3;
 
     private readonly List<ulong> _seeds = [.. failed.Result.FromBest.Reverse().Select(static report => report.Seed)];
-    private readonly HashSet<string> _attempted = new(StringComparer.Ordinal) { failed.WhatIf.Scenario.ToString() };
+    private readonly SortedSet<string> _attempted = new(StringComparer.Ordinal) { failed.WhatIf.Scenario.ToString() };
     private readonly List<(string, string, WhatIfOutcome Outcome)> _working = [];
 
     /// <summary>Finds the mildest working variant of each kind. If there is none, tries pairs of kinds.</summary>
@@ -73,7 +71,7 @@ internal sealed class RemedySearch(WhatIfInput input, WhatIfOutcome failed, What
         }
 
         if (reports.Length < _seeds.Count
-            || !runner.Passes(seed => TimingJitter.Vary(whatIf.Scenario, seed), SeedList.Auxiliary(), label))
+            || !runner.Passes(seed => TimingJitter.Vary(whatIf.Scenario, seed), WhatIfScenario.AuxiliarySeeds(), label))
         {
             return false;
         }
@@ -90,9 +88,10 @@ internal sealed class RemedySearch(WhatIfInput input, WhatIfOutcome failed, What
     private bool IsRedundant(WhatIfScenario whatIf) =>
         _working.Exists(known => ChangesOf(known.Outcome.WhatIf).IsSubsetOf(ChangesOf(whatIf)));
 
-    private HashSet<string> ChangesOf(WhatIfScenario whatIf) => whatIf.Arguments.Options.Except(failed.WhatIf.Arguments.Options)
-        .Select(static argument => argument.Value?.Split('=') is [string setting, _] ? setting : argument.Option)
-        .ToHashSet(StringComparer.Ordinal);
+    private SortedSet<string> ChangesOf(WhatIfScenario whatIf) => new(
+        whatIf.Arguments.Options.Except(failed.WhatIf.Arguments.Options)
+            .Select(static argument => argument.Value?.Split('=') is [string setting, _] ? setting : argument.Option),
+        StringComparer.Ordinal);
 
     // Not every scenario allows every remedy: with swarm, for example, the seed defines the servers.
     private WhatIfScenario? TryBuild(Remedy remedy)
@@ -101,7 +100,7 @@ internal sealed class RemedySearch(WhatIfInput input, WhatIfOutcome failed, What
         {
             return input.BuildScenario(remedy.Apply(failed.WhatIf.Arguments));
         }
-        catch (UsageException)
+        catch (WhatIfException)
         {
             return null;
         }

@@ -1,7 +1,7 @@
 using System.Globalization;
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Reports;
 
-namespace RaftSim.Cli.Commands.WhatIf;
+namespace RaftSim.WhatIf.Advisor;
 
 /// <summary>The report of a run, formatted as a table.</summary>
 /// <param name="Heading">Identifies the run.</param>

@@ -1,12 +1,12 @@
 using RaftSim.Autopilot;
 using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.WhatIf.Advisor;
 
 /// <summary>
 /// Warns about useless or dangerous settings. Three or five servers with the defaults get no warning.
 /// </summary>
-internal static class SettingWarnings
+internal static class RiskySettings
 {
     /// <summary>Returns a line for each such setting of a cluster with this number of voters.</summary>
     public static IEnumerable<string> Of(WhatIfScenario cluster, int voters)

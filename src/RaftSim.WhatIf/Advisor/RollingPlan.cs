@@ -1,8 +1,7 @@
-using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.WhatIf.Advisor;
 
 /// <summary>
 /// <c>--rolling</c>: reboots or replaces all servers that are up, one after the other. Between steps, it gives autopilot the time
@@ -24,15 +23,15 @@ internal static class RollingPlan
     {
         if (plan is not (Reboot or Replace))
         {
-            throw new UsageException($"--rolling {plan}: must be {Reboot} or {Replace}");
+            throw new WhatIfException($"--rolling {plan}: must be {Reboot} or {Replace}");
         }
 
         ScenarioCluster cluster = whatIf.Scenario.Cluster;
         Duration removal = TimeToRemove(cluster);
         Duration promotion = TimeToPromote(cluster);
-        string version = whatIf.Arguments.ValueOf(WhatIfOptions.NewVersion) is { } value ? $" version {value}" : "";
+        string version = whatIf.Arguments.ValueOf(OptionNames.NewVersion) is { } value ? $" version {value}" : "";
         List<TimedLine> lines = [.. whatIf.Lines];
-        Duration now = WhatIfInput.FirstEventTime;
+        Duration now = WhatIfScenario.FirstEventTime;
         foreach (int server in Enumerable.Range(0, whatIf.InitialSize).Where(server => !cluster.At(server).IsDead))
         {
             if (plan is Reboot)
@@ -59,7 +58,7 @@ internal static class RollingPlan
         string change = plan is Reboot
             ? $"reboot each server for {downtime ?? removal}, with {promotion} between two of them"
             : $"replace each server: add a new one, stop the old one {promotion} later, and wait for {removal}";
-        return whatIf.Modify(WhatIfOptions.Rolling, change, template, lines);
+        return whatIf.Modify(OptionNames.Rolling, change, template, lines);
 
         void Step(string text, Duration wait)
         {

@@ -1,10 +1,9 @@
-using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Simulation;
-using RaftSim.Simulation.Nomad;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Nomad;
+using RaftSim.WhatIf.Reports;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.WhatIf.Advisor;
 
 /// <summary>One wait of a runbook.</summary>
 /// <param name="Name">The machine-readable name.</param>
@@ -37,7 +36,7 @@ internal sealed record RunbookWait(string Name, string Title, string Condition, 
 /// <param name="cluster">The base scenario, without any steps.</param>
 /// <param name="tolerance">The cluster's failure tolerance.</param>
 /// <param name="runner">The scenario runner.</param>
-internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunner runner)
+internal sealed class Runbook(WhatIfScenario cluster, int tolerance, IWhatIfRunner runner)
 {
     /// <summary>The number of steps in the progress of <see cref="Search"/>.</summary>
     public const int StepCount = 3;
@@ -53,11 +52,12 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
     private readonly Duration _timeToRemove = RollingPlan.TimeToRemove(cluster.Scenario.Cluster);
     private readonly Duration _timeToPromote = RollingPlan.TimeToPromote(cluster.Scenario.Cluster) + TimingJitter.StartDelayMax;
 
-    private static Duration Start => WhatIfInput.FirstEventTime;
+    private static Duration Start => WhatIfScenario.FirstEventTime;
 
     // Settings of many minutes make runs long, but no more varied.
-    private ulong[] Seeds =>
-        _timeToRemove + _timeToPromote > Duration.Seconds(600) ? SeedList.Auxiliary(10) : SeedList.Auxiliary();
+    private ulong[] Seeds => _timeToRemove + _timeToPromote > Duration.Seconds(600)
+        ? WhatIfScenario.AuxiliarySeeds(10)
+        : WhatIfScenario.AuxiliarySeeds();
 
     /// <summary>Returns the waiting times; none if the search was interrupted, or no voter is up.</summary>
     public RunbookWait[] Search()
@@ -151,7 +151,7 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
     // cluster.
     private static Duration SettlingTime(RunReport report, Duration from, Duration? until = null)
     {
-        Dictionary<int, TimelineStatus> states = [];
+        SortedDictionary<int, TimelineStatus> states = [];
         List<Duration> changeTimes = [from];
         foreach ((Duration at, int server, TimelineStatus state) in report.StateChanges)
         {
@@ -176,7 +176,7 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
     private SimScenario Build(Duration length, TimedLine first, TimedLine second)
     {
         SimScenario template = cluster.Scenario with { Duration = length, Forbidden = [] };
-        SimScenario scenario = cluster.Modify(WhatIfOptions.CheckUp, "", template, [first, second]).Scenario;
+        SimScenario scenario = cluster.Modify(OptionNames.CheckUp, "", template, [first, second]).Scenario;
         return scenario with { StartDelay = TimingJitter.StartDelayMax };
     }
 }

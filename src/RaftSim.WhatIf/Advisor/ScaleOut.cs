@@ -1,9 +1,8 @@
 using System.Globalization;
-using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.WhatIf.Advisor;
 
 /// <summary><c>--more-servers</c>: runs the same scenario on a larger cluster.</summary>
 internal static class ScaleOut
@@ -18,12 +17,12 @@ internal static class ScaleOut
         int max = SimWorld.ServersMax - scenario.ServerCount;
         if (!int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out int more) || more < 1 || more > max)
         {
-            throw new UsageException($"--more-servers {number}: must be a whole number from 1 to {max}");
+            throw new WhatIfException($"--more-servers {number}: must be a whole number from 1 to {max}");
         }
 
         if (scenario.IsSwarm)
         {
-            throw new UsageException($"--more-servers {number}: cannot be used with swarm, where the seed defines the servers");
+            throw new WhatIfException($"--more-servers {number}: cannot be used with swarm, where the seed defines the servers");
         }
 
         int initialSize = whatIf.InitialSize;
@@ -35,7 +34,7 @@ internal static class ScaleOut
         }
 
         // Servers that timed lines add are renumbered to follow the extra initial servers.
-        Dictionary<string, string> renamed = new(StringComparer.OrdinalIgnoreCase);
+        SortedDictionary<string, string> renamed = new(StringComparer.OrdinalIgnoreCase);
         for (int server = initialSize; server < scenario.ServerCount; server++)
         {
             renamed[scenario.Cluster.NameOf(server)] = cluster.NameOf(server + more);
@@ -49,7 +48,7 @@ internal static class ScaleOut
             Forbidden = [.. scenario.Forbidden.Select(never => never with { Line = Adapt(never.Line) })],
         };
         return whatIf.Modify(
-            WhatIfOptions.MoreServers, $"with {more} more {(more == 1 ? "server" : "servers")}", template,
+            OptionNames.MoreServers, $"with {more} more {(more == 1 ? "server" : "servers")}", template,
             whatIf.Lines.Select(line => line with { Text = Adapt(line.Text) }));
 
         // Exact voter or server counts in expectations grow with the cluster.
@@ -76,7 +75,7 @@ internal static class ScaleOut
             return zones.MinBy(static zone => zone.Count())?.Key ?? "";
         }
 
-        HashSet<string> usedNames = new(zones.Select(static zone => zone.Key), StringComparer.OrdinalIgnoreCase);
+        SortedSet<string> usedNames = new(zones.Select(static zone => zone.Key), StringComparer.OrdinalIgnoreCase);
         int number = zones.Length;
         while (usedNames.Contains($"z{number}"))
         {

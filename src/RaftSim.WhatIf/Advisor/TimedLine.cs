@@ -1,7 +1,7 @@
 using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.WhatIf.Advisor;
 
 /// <summary>A timed line of a scenario, in editable form.</summary>
 /// <param name="At">Its time.</param>
@@ -27,7 +27,7 @@ internal sealed record TimedLine(Duration At, string Text)
     public static Duration Clamp(Duration time) => new(Math.Clamp(time.Nanos, 0, SimWorld.DurationMax.Nanos * 2));
 
     /// <summary>Tokenizes any line of the scenario language.</summary>
-    public static string[] Tokenize(string text) => ScenarioLine.ReadAll([text]).Single().Words;
+    public static string[] Tokenize(string text) => ScenarioLine.ReadAll([text]).First().Words;
 
     /// <summary>Returns the line as the parser accepts it.</summary>
     public override string ToString() => $"at {At} {Text}";

@@ -1,4 +1,7 @@
-namespace RaftSim.Simulation.Scenarios;
+using RaftSim.Simulation;
+using RaftSim.Simulation.Scenarios;
+
+namespace RaftSim.WhatIf.Advisor;
 
 /// <summary>Adds timing jitter to a scenario: servers start slowly, and steps come early or late.</summary>
 internal static class TimingJitter

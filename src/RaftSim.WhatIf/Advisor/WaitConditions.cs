@@ -1,6 +1,6 @@
 using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.WhatIf.Advisor;
 
 /// <summary>What an operator checks before the next step, with the command that shows it. A time is only an estimate.</summary>
 /// <param name="cluster">The cluster.</param>

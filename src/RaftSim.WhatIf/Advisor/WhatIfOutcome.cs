@@ -1,8 +1,7 @@
-using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Reports;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.WhatIf.Advisor;
 
 /// <summary>A what-if scenario with its result.</summary>
 /// <param name="WhatIf">The scenario.</param>
@@ -72,9 +71,9 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
     public static bool Fails(RunReport report) => !report.Survives || report.Broken.Count > 0;
 
     /// <summary>Runs a scenario; returns null if it is interrupted before any run is complete.</summary>
-    public static WhatIfOutcome? Of(WhatIfInput input, WhatIfScenario whatIf, WhatIfRunner runner, string label)
+    public static WhatIfOutcome? Of(IWhatIfInput input, WhatIfScenario whatIf, IWhatIfRunner runner, string label)
     {
-        ulong[] seeds = SeedList.Of(whatIf.Arguments);
+        ulong[] seeds = whatIf.Seeds;
         if (runner.Run(_ => whatIf.Scenario, seeds, label) is not [_, ..] reports)
         {
             return null;
@@ -86,18 +85,18 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
     }
 
     /// <summary>Returns the outcome with advice, if it needs any. A loss that the scenario expects needs none.</summary>
-    public WhatIfOutcome WithAdvice(WhatIfInput input, WhatIfRunner runner)
+    public WhatIfOutcome WithAdvice(IWhatIfInput input, IWhatIfRunner runner)
     {
         IEnumerable<TimedLine> lastLines = WhatIf.Lines.Where(line => line.At == WhatIf.Scenario.Duration);
         bool isAsExpected = Result.UnmetExpectationCount == 0
             && lastLines.Any(static line => line.Tokens is ["expect", "no-leader", ..] or ["expect", "no", "leader", ..]);
-        return Passes || isAsExpected || IsPartial || WhatIf.Arguments.Has(WhatIfOptions.NoAdvice)
+        return Passes || isAsExpected || IsPartial || WhatIf.Arguments.Has(OptionNames.NoAdvice)
             ? this
             : this with { Advice = new RemedySearch(input, this, runner).Run() };
     }
 
     // Reruns the scenario once per distinct follower, assuming that this follower has just failed.
-    private WhatIfOutcome CheckUndetectedFailures(WhatIfRunner runner)
+    private WhatIfOutcome CheckUndetectedFailures(IWhatIfRunner runner)
     {
         ScenarioCluster cluster = WhatIf.Scenario.Cluster;
         List<(string Name, Grade Grade)> grades = [];
@@ -128,7 +127,7 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
         {
             ScenarioCluster degraded = cluster.With(server, static one => one with { HasJustFailed = true });
             string label = $"without {cluster.NameOf(server)}";
-            return runner.Run(_ => WhatIf.Scenario with { Cluster = degraded }, SeedList.Auxiliary(20), label);
+            return runner.Run(_ => WhatIf.Scenario with { Cluster = degraded }, WhatIfScenario.AuxiliarySeeds(20), label);
         }
     }
 }

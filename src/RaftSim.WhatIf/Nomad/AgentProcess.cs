@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>One incarnation of a server's process, from start to exit. It owns that incarnation's timers.</summary>
 /// <param name="number">The number of the server.</param>

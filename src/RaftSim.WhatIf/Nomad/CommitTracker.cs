@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>Tracks the commits that the leaders of a modelled cluster have acknowledged to clients.</summary>
 /// <param name="onDataLoss">

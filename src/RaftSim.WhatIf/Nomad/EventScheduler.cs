@@ -1,4 +1,6 @@
-namespace RaftSim.Simulation.Nomad;
+using RaftSim.Simulation;
+
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>The discrete-event scheduler of the Nomad model: virtual clock, event queue and PRNG.</summary>
 /// <param name="seed">The seed of the run.</param>

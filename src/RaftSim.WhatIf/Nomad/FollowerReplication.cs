@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>
 /// A Nomad leader's replication to one follower: appends and separate heartbeats. Source: the behaviour of hashicorp/raft 1.7.

@@ -1,7 +1,8 @@
 using System.Globalization;
 using RaftSim.Autopilot;
+using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>
 /// A Nomad server's gossip: broadcasts twice a second, a full push/pull sync once a minute, and reconnect attempts to failed

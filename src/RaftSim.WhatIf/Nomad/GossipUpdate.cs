@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>A server's gossip status. For the same incarnation, a later status overrides an earlier one.</summary>
 internal enum GossipStatus : byte

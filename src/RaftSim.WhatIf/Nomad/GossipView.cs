@@ -1,6 +1,6 @@
 using RaftSim.Autopilot;
 
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>
 /// One Nomad server's view of the membership, and how gossip updates change it. Source: Das et al., "SWIM", 2002, and the

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>The addresses of the model's servers, which never change.</summary>
 internal static class NomadAddresses

@@ -1,7 +1,7 @@
 using RaftSim.Autopilot;
 using RaftSim.Server;
 
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>
 /// One running Nomad server. It connects gossip with Raft: a leader admits every server that gossip lists as alive, and removes

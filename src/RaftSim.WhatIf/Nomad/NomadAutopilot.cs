@@ -2,7 +2,7 @@ using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
 
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>
 /// The autopilot of one Nomad leader. <see cref="AutopilotEngine"/> makes the decisions; this class supplies Nomad's

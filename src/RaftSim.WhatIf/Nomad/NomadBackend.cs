@@ -2,9 +2,10 @@ using System.Globalization;
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
+using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>
 /// Runs a scenario on a model of a Nomad cluster. It models Nomad's elections, gossip and autopilot, but has no storage,

@@ -3,7 +3,7 @@ using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>The state shared by all servers of a modelled cluster.</summary>
 /// <param name="Network">The network.</param>

@@ -1,7 +1,7 @@
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>
 /// The last entry of a log, with the state accumulated by the log. It represents the whole log, so a follower catches up with a

@@ -1,7 +1,7 @@
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>
 /// A Nomad server as follower and candidate. Source: the behaviour of hashicorp/raft 1.7. A follower checks for leader contact

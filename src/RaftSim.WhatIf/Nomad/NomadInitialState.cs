@@ -2,7 +2,7 @@ using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>The initial state of a long-running Nomad cluster, as described by a scenario.</summary>
 internal sealed class NomadInitialState

@@ -1,7 +1,7 @@
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>
 /// The Raft state of a Nomad leader for one term. It appends and commits entries, makes single-server configuration changes, and

@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>The network of the Nomad model: datagrams for gossip, and RPCs over TCP for everything else.</summary>
 /// <param name="servers">The number of servers.</param>

@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>The timeouts of Nomad's Raft.</summary>
 /// <param name="Multiplier">Nomad's <c>raft_multiplier</c>.</param>

@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>
 /// The SWIM failure detector. Every 5 s it probes the next server in a shuffled round, and suspects a server that acks neither

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Numerics;
 
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>
 /// The suspicion timeout, after which a suspect server counts as failed: 30 s with up to five servers. With more, it starts at

@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>
 /// Adapts the names and the tense of autopilot's messages to a report. The report selects events by their code, but quotes their

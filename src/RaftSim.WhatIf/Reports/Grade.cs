@@ -1,6 +1,7 @@
+using RaftSim.Simulation;
 using static System.FormattableString;
 
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>The grades of a verdict, from the best to the worst.</summary>
 internal enum GradeLevel : byte

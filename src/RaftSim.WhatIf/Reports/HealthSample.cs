@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>The health that the cluster reports from a given time on.</summary>
 /// <param name="At">The time since the start of the report.</param>

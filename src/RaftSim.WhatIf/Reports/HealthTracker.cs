@@ -1,9 +1,9 @@
 using RaftSim.Autopilot;
 using RaftSim.Server;
 using RaftSim.Simulation.Scenarios;
-using static RaftSim.Simulation.Reports.ReportText;
+using static RaftSim.WhatIf.Reports.ReportText;
 
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>Tracks the health that the cluster reports, and records where it differs from the actual state.</summary>
 /// <param name="backend">The cluster.</param>

@@ -1,7 +1,7 @@
 using RaftSim.Simulation.Scenarios;
-using static RaftSim.Simulation.Reports.ReportText;
+using static RaftSim.WhatIf.Reports.ReportText;
 
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>Tracks leadership, and determines the reason for every change.</summary>
 /// <param name="backend">The cluster.</param>

@@ -1,9 +1,9 @@
 using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Scenarios;
-using static RaftSim.Simulation.Reports.ReportText;
+using static RaftSim.WhatIf.Reports.ReportText;
 
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>A cluster member and its tracked health state.</summary>
 /// <param name="number">The number of the server.</param>

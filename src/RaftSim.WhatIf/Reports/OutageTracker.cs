@@ -3,7 +3,7 @@ using System.Text;
 using RaftSim.Server;
 using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>
 /// Measures write outages. An outage begins when a client attempts a write, or the leader is lost or cannot commit. It ends when

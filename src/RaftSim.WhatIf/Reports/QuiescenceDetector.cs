@@ -1,8 +1,9 @@
 using RaftSim.Autopilot;
 using RaftSim.Raft;
+using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Simulation;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>
 /// Detects when a what-if run is quiescent, so that a quick run can skip the remaining heartbeats. It is conservative: in all but

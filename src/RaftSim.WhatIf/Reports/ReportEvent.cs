@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>The kinds of event in a run report.</summary>
 internal enum ReportEventKind : byte

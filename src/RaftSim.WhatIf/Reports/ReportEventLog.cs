@@ -1,6 +1,6 @@
 using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>The events of one run so far. Lines, verdict and summary are all made from them.</summary>
 /// <param name="backend">The cluster.</param>

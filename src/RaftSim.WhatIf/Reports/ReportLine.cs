@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>A line of a run report: the events of about one second.</summary>
 /// <param name="At">The time of the first event since the start of the report.</param>

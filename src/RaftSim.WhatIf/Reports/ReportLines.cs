@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>Combines events into lines. Events within about a second share a line, and so do repeated events.</summary>
 internal static class ReportLines

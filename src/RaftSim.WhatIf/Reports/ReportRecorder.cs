@@ -1,16 +1,17 @@
 using System.Globalization;
 using RaftSim.Raft;
 using RaftSim.Server;
+using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
-using static RaftSim.Simulation.Reports.ReportText;
+using static RaftSim.WhatIf.Reports.ReportText;
 
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>
 /// Records a run as an operator would observe it: what happens to servers, what autopilot does, and what the cluster reports. It
 /// polls the cluster ten times a second and does not affect the run.
 /// </summary>
-internal sealed class ReportRecorder
+internal sealed class ReportRecorder : IScenarioRecorder
 {
     private static readonly Duration _restartMax = Duration.Seconds(3);
 
@@ -41,7 +42,7 @@ internal sealed class ReportRecorder
         _timeline = new(backend, _members);
     }
 
-    /// <summary>Handles the start of the run.</summary>
+    /// <inheritdoc/>
     public void Begin()
     {
         _members.Poll(_backend.RaftConfig ?? _backend.StoredConfig);
@@ -66,13 +67,13 @@ internal sealed class ReportRecorder
         });
     }
 
-    /// <summary>Suppresses the world's log messages from now on, because the report already contains their cause.</summary>
+    /// <inheritdoc/>
     public void BeginSuppress() => _isSuppressed = true;
 
-    /// <summary>Stops suppressing the world's log messages.</summary>
+    /// <inheritdoc/>
     public void EndSuppress() => _isSuppressed = false;
 
-    /// <summary>Records a scripted action, and suppresses the world's log messages until <see cref="EndSuppress"/>.</summary>
+    /// <inheritdoc/>
     public void RecordAction(string template, ReadOnlySpan<int> servers)
     {
         if (!_isListening)
@@ -90,7 +91,7 @@ internal sealed class ReportRecorder
         }
     }
 
-    /// <summary>Records a log message of the world, unless the report already contains its cause.</summary>
+    /// <inheritdoc/>
     public void OnLog(WorldEvent raised)
     {
         if (!_isListening)
@@ -112,7 +113,7 @@ internal sealed class ReportRecorder
         }
     }
 
-    /// <summary>Handles an event of a server that matters to an operator.</summary>
+    /// <inheritdoc/>
     public void OnEvent(in ServerEvent raised)
     {
         if (raised.Kind == ServerEventKind.HealthChanged && !raised.Subject.IsNone)
@@ -130,10 +131,10 @@ internal sealed class ReportRecorder
         }
     }
 
-    /// <summary>Records that the operator requests a leadership transfer to a server.</summary>
+    /// <inheritdoc/>
     public void OnTransfer(int to) => _leaders.OnTransfer(to, "at the operator's request");
 
-    /// <summary>Records a configuration committed by a leader that steps down before the next poll.</summary>
+    /// <inheritdoc/>
     public void OnConfigCommitted(Configuration? config)
     {
         if (_isListening && config is not null)
@@ -142,7 +143,7 @@ internal sealed class ReportRecorder
         }
     }
 
-    /// <summary>Records a client's write attempt, and the server that it was sent to, if any.</summary>
+    /// <inheritdoc/>
     public void OnWriteSent(int? server = null)
     {
         // While a majority is available, a client whose server cannot reach it would retry on another server.
@@ -154,7 +155,7 @@ internal sealed class ReportRecorder
         }
     }
 
-    /// <summary>Records that the cluster has lost committed entries.</summary>
+    /// <inheritdoc/>
     public void OnDataLost()
     {
         _hasLostData = true;
@@ -164,7 +165,7 @@ internal sealed class ReportRecorder
         }
     }
 
-    /// <summary>Handles a failed expectation.</summary>
+    /// <inheritdoc/>
     public void OnUnmetExpectation(string message)
     {
         if (_isListening)
@@ -354,7 +355,7 @@ internal sealed class ReportRecorder
             string kind = (group.Key ? "voter" : "non-voter") + (names.Length == 1 ? "" : "s");
             string faults = ServerFaults.Describe(_members.FaultsOf(leader, group));
             parts.Add(string.Create(CultureInfo.InvariantCulture,
-                $"{names.Length} {kind}: {Join(names)}{(faults.Length > 0 ? ", of which " : "")}{faults}"));
+                $"{names.Length} {kind}: {NameList.Join(names)}{(faults.Length > 0 ? ", of which " : "")}{faults}"));
         }
 
         return string.Join("; ", parts);

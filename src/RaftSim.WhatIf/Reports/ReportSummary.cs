@@ -1,6 +1,7 @@
 using System.Globalization;
+using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>Summarizes the reports of many runs in a few sentences.</summary>
 /// <param name="runs">The run reports.</param>

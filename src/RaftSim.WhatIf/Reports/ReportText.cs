@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Text;
+using RaftSim.Simulation;
 
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>Builds the sentences of a report from templates.</summary>
 internal static class ReportText
@@ -11,11 +12,6 @@ internal static class ReportText
 
     /// <summary>The placeholder for the singular "s" of a second verb; empty for several servers.</summary>
     public const string Singular = "{s}";
-
-    /// <summary>Joins names as "a, b and c".</summary>
-    public static string Join(IReadOnlyList<string> names) => names.Count < 2
-        ? string.Concat(names)
-        : $"{string.Join(", ", names.Take(names.Count - 1))} and {names[^1]}";
 
     /// <summary>
     /// Expands a template to a sentence with a full stop. A template with "it", "its" or "identity" is repeated for each server.
@@ -41,7 +37,7 @@ internal static class ReportText
         }
 
         return text.Replace(Singular, names.Count > 1 ? "" : "s", StringComparison.Ordinal)
-            .Replace(Who, Join(names), StringComparison.Ordinal);
+            .Replace(Who, NameList.Join(names), StringComparison.Ordinal);
     }
 
     /// <summary>Replaces s0, s1 and so on with the names of the servers.</summary>

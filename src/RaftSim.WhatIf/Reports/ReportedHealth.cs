@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>The health that a cluster reports.</summary>
 internal enum ReportedHealth : byte

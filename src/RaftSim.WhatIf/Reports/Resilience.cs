@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>A cluster's actual resilience, regardless of what it reports.</summary>
 /// <param name="Voters">The number of working voters.</param>

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>Compares runs, regardless of which servers the seed has chosen in them.</summary>
 internal static class RunComparison

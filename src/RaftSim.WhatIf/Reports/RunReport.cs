@@ -1,4 +1,7 @@
-namespace RaftSim.Simulation.Reports;
+using RaftSim.Simulation;
+using RaftSim.Simulation.Scenarios;
+
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>The report of a run, as an operator would have observed it: <see cref="SimScenario.Tell"/>.</summary>
 internal sealed record RunReport

@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>The minimum, median and maximum of a time over many runs.</summary>
 /// <param name="Min">The lowest value.</param>

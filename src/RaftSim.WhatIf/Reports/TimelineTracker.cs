@@ -1,6 +1,6 @@
 using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Simulation.Reports;
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>A server's role in its cluster.</summary>
 internal enum TimelineRole : byte

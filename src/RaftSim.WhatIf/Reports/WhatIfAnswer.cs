@@ -1,4 +1,6 @@
-namespace RaftSim.Simulation.Reports;
+using RaftSim.Simulation;
+
+namespace RaftSim.WhatIf.Reports;
 
 /// <summary>The result of running one scenario under many seeds: the typical run and the worst run.</summary>
 internal sealed class WhatIfAnswer

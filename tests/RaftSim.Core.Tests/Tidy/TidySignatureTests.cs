@@ -1,6 +1,8 @@
 using System.Reflection;
 using RaftSim.Server;
 using RaftSim.Simulation;
+using RaftSim.Verification.Campaigns;
+using RaftSim.WhatIf.Reports;
 
 namespace RaftSim.Core.Tests.Tidy;
 
@@ -10,7 +12,8 @@ namespace RaftSim.Core.Tests.Tidy;
 public sealed class TidySignatureTests
 {
     private static readonly Assembly _core = typeof(Invariant).Assembly;
-    private static readonly Assembly _simulation = typeof(SimDisk).Assembly;
+    private static readonly Assembly[] _simulation =
+        [typeof(SimDisk).Assembly, typeof(CampaignRecord).Assembly, typeof(RunReport).Assembly];
 
     [Fact]
     public void Core_declares_nothing_that_is_not_deterministic() => Assert.Equal(
@@ -30,7 +33,7 @@ public sealed class TidySignatureTests
     // The same holds for simulated worlds, except that they may write traces.
     [Fact]
     public void Simulation_declares_nothing_that_is_not_deterministic() => Assert.Empty(
-        SignatureRules.Nondeterministic(SignatureRules.WithClosures(_simulation), mayUseFiles: true));
+        SignatureRules.Nondeterministic(_simulation.SelectMany(SignatureRules.WithClosures), mayUseFiles: true));
 
     // A world is one object graph. No static holds state that a second world in the same process could see. These caches
     // hold only what follows from the declarations of types.
@@ -41,7 +44,7 @@ public sealed class TidySignatureTests
             "RaftSim.Server.JsonRaftSerializer._byContext can be changed inside",
             "RaftSim.Server.StateTraits._walk can be changed inside",
         ],
-        SignatureRules.MutableStatics(SignatureRules.HandWritten(_core).Concat(SignatureRules.HandWritten(_simulation))));
+        SignatureRules.MutableStatics(_simulation.Prepend(_core).SelectMany(SignatureRules.HandWritten)));
 
     // Classes are not made for inheritance: they are sealed, static, or abstract with constructors closed to
     // other assemblies. Users derive only from the classes listed here.
@@ -49,5 +52,11 @@ public sealed class TidySignatureTests
     public void Public_classes_are_sealed_or_closed() => Assert.Equal(
         [typeof(RaftSerializer).FullName!, typeof(SimpleStateMachine).FullName!, typeof(TypedStateMachine<,,,,>).FullName!],
         SignatureRules.InheritableClasses(
-        SignatureRules.HandWritten(_core).Concat(SignatureRules.HandWritten(_simulation))));
+        _simulation.Prepend(_core).SelectMany(SignatureRules.HandWritten)));
+
+    // These assemblies are parts of the tool, and no packages.
+    [Theory]
+    [InlineData(typeof(CampaignRecord))]
+    [InlineData(typeof(RunReport))]
+    public void Verification_and_WhatIf_have_no_public_types(Type member) => Assert.Empty(member.Assembly.GetExportedTypes());
 }

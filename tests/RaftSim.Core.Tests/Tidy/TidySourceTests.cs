@@ -12,6 +12,7 @@ public sealed class TidySourceTests
     private const string DurationText = "src/RaftSim.Core/DurationText.cs";
 
     private static readonly string[] _everything = ["src", "tests", "benchmarks"];
+    private static readonly string[] _simulation = ["src/RaftSim.Simulation", "src/RaftSim.Verification", "src/RaftSim.WhatIf"];
 
     // Lines are short enough for a review with two versions side by side.
     [Fact]
@@ -35,7 +36,7 @@ public sealed class TidySourceTests
     [Fact]
     public void Core_and_Simulation_use_no_floating_point() => AssertRule(
         SourceRules.FloatingPoint,
-        SourceTree.Files("src/RaftSim.Core", "src/RaftSim.Simulation").Where(file => file != DurationText));
+        SourceTree.Files(["src/RaftSim.Core", .. _simulation]).Where(file => file != DurationText));
 
     // Rewording an event or an error affects neither a checker nor the states that a campaign counts.
     [Fact]
@@ -53,7 +54,7 @@ public sealed class TidySourceTests
 
     // Every random decision has a named key, so that DrawKeyTests finds keys that are used twice.
     [Fact]
-    public void Every_random_decision_has_a_named_key() => AssertRule(SourceRules.UnnamedKeys, "src/RaftSim.Simulation");
+    public void Every_random_decision_has_a_named_key() => AssertRule(SourceRules.UnnamedKeys, _simulation);
 
     [Fact]
     public void Nothing_names_the_machine_it_was_written_on()

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Api;
+using RaftSim.Cli.Commands.WhatIf;
 
 namespace RaftSim.Integration.Tests.Cli;
 

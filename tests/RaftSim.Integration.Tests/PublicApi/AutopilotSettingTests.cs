@@ -4,6 +4,7 @@ using System.Text.Json;
 using RaftSim.Autopilot;
 using RaftSim.Cli.Commands;
 using RaftSim.Cli.Commands.Evaluation;
+using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Cli.Output;
 using RaftSim.Cli.Settings;
 using RaftSim.Client;
@@ -11,6 +12,7 @@ using RaftSim.Http.Bodies;
 using RaftSim.Integration.Tests.Documents;
 using RaftSim.Server;
 using RaftSim.Simulation.Scenarios;
+using RaftSim.WhatIf.Advisor;
 using RaftSim.Wire;
 
 namespace RaftSim.Integration.Tests.PublicApi;
@@ -53,6 +55,7 @@ public sealed class AutopilotSettingTests
             ("openapi.json: AutopilotConfigurationPayload", IsInSchema("AutopilotConfigurationPayload")),
             ("the client: AutopilotConfiguration.cs", HasValue(ThroughClient(body))),
             ("set-config: AutopilotConfigCommands.cs", AutopilotConfigCommands.Options.Any(one => one.Name == name)),
+            ("what-if's remedies: OptionNames.cs", WhatIfOptions.All.Any(one => one.Name == OptionNames.OfSetting(name))),
             ("the server's flag: KnownSettings.cs", KnownSettings.Common.Any(one => one.Key == name)),
             ("scenarios: ScenarioSettings.cs", ThroughScenario(config) == config),
             ("autopilot evaluate: ConfigReader.cs", ThroughEvaluate(body) == config),

@@ -1,11 +1,11 @@
 using System.Buffers;
 using RaftSim.Cli.Commands;
-using RaftSim.Cli.Commands.Simulated;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Server;
 using RaftSim.Simulation;
 using RaftSim.Variables;
+using RaftSim.Verification.Variables;
 
 namespace RaftSim.Integration.Tests.Variables;
 

@@ -1,4 +1,4 @@
-using RaftSim.Simulation.Campaigns;
+using RaftSim.Verification.Campaigns;
 
 namespace RaftSim.Simulation.Tests.Campaigns;
 

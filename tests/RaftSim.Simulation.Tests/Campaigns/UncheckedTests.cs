@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using RaftSim.Simulation.Campaigns;
+using RaftSim.Verification.Campaigns;
 
 namespace RaftSim.Simulation.Tests.Campaigns;
 

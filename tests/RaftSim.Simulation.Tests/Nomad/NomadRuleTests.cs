@@ -1,5 +1,5 @@
-using RaftSim.Simulation.Nomad;
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Nomad;
+using RaftSim.WhatIf.Reports;
 
 namespace RaftSim.Simulation.Tests.Nomad;
 

@@ -1,5 +1,5 @@
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Reports;
 using static System.FormattableString;
 
 namespace RaftSim.Simulation.Tests.Recordings;

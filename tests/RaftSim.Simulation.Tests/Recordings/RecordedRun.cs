@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Reports;
 
 namespace RaftSim.Simulation.Tests.Recordings;
 

@@ -1,6 +1,6 @@
 using FsCheck;
 using FsCheck.Fluent;
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Reports;
 
 namespace RaftSim.Simulation.Tests.Reports;
 

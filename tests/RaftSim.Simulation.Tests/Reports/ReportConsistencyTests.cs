@@ -1,5 +1,5 @@
 using FsCheck.Fluent;
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Reports;
 using static RaftSim.Simulation.Tests.Reports.ReportReader;
 
 namespace RaftSim.Simulation.Tests.Reports;

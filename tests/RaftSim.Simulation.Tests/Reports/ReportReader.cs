@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Reports;
 
 namespace RaftSim.Simulation.Tests.Reports;
 

@@ -1,4 +1,4 @@
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Reports;
 
 namespace RaftSim.Simulation.Tests.Reports;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using RaftSim.Cli.Campaigns;
-using RaftSim.Simulation.Campaigns;
+using RaftSim.Verification.Campaigns;
 
 namespace RaftSim.Cli.Commands;
 

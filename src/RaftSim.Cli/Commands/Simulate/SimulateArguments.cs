@@ -1,8 +1,8 @@
 using System.Globalization;
-using RaftSim.Cli.Commands.Simulated;
 using RaftSim.Cli.Processes;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Timing;
+using RaftSim.Verification.Variables;
 
 namespace RaftSim.Cli.Commands;
 

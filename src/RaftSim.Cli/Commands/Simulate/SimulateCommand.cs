@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
-using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Campaigns;
+using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Cli.Output;
 using RaftSim.Cli.Processes;
 using RaftSim.Simulation;

@@ -1,7 +1,7 @@
 using RaftSim.Cli.Processes;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Recording;
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Reports;
 
 namespace RaftSim.Cli.Commands;
 

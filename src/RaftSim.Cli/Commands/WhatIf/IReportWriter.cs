@@ -1,4 +1,4 @@
-using RaftSim.Cli.Advisor;
+using RaftSim.WhatIf.Advisor;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 

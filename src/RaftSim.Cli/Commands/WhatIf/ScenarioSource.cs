@@ -1,8 +1,9 @@
 using RaftSim.Cli.Syntax;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
+using RaftSim.WhatIf.Advisor;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>The source lines of a what-if scenario: those of a file, then those that options add or replace.</summary>
 internal sealed class ScenarioSource
@@ -30,7 +31,7 @@ internal sealed class ScenarioSource
             string comment = first.StartsWith('#') ? first.TrimStart('#').Trim() : "";
             string lines = string.Join("; ", (comment.Length > 0 ? OptionLines : Lines)
                 .Select(static line => line.Split('#')[0].Trim()).Where(static line => line.Length > 0));
-            return Join(comment, lines);
+            return WhatIfScenario.JoinTitles(comment, lines);
         }
     }
 
@@ -41,10 +42,6 @@ internal sealed class ScenarioSource
     private IEnumerable<string> OptionLines => _options.Select(static option => option.Line);
 
     private IEnumerable<string> Lines => FileLines.Concat(OptionLines);
-
-    /// <summary>Joins two parts of a title, either of which may be empty.</summary>
-    public static string Join(string title, string more) =>
-        title.Length == 0 || more.Length == 0 ? title + more : $"{title.TrimEnd('.')}; {more}";
 
     /// <summary>Adds the line of an option, if it was given.</summary>
     /// <param name="option">The option.</param>
@@ -60,7 +57,7 @@ internal sealed class ScenarioSource
 
         if (value.ReplaceLineEndings("\n").AsSpan().ContainsAny('\n', '#'))
         {
-            throw new UsageException($"{option} {value}: must be one line, without #");
+            throw new WhatIfException($"{option} {value}: must be one line, without #");
         }
 
         if (replaces is not null)
@@ -84,10 +81,10 @@ internal sealed class ScenarioSource
         if (error!.Line > fileLineCount)
         {
             (string option, string value, _) = _options[error.Line - fileLineCount - 1];
-            throw new UsageException($"{option} {value}: {Explain(error)}");
+            throw new WhatIfException($"{option} {value}: {Explain(error)}");
         }
 
-        throw new UsageException($"{_source}: {Describe(error)}");
+        throw new WhatIfException($"{_source}: {Describe(error)}");
     }
 
     /// <summary>Formats a parse error: the position and the violated rule, or a suggestion for a mistyped word.</summary>

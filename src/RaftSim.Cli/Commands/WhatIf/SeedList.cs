@@ -1,3 +1,5 @@
+using RaftSim.WhatIf.Advisor;
+
 namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>Reads <c>--seed</c> and <c>--seeds</c>.</summary>
@@ -11,15 +13,11 @@ internal static class SeedList
 
     private const int RunsMax = 100_000;
 
-    /// <summary>Returns the seeds for what-if's auxiliary runs, which are independent of the command line.</summary>
-    public static ulong[] Auxiliary(int count = 100) =>
-        [.. Enumerable.Range(1_000_001, count).Select(static seed => (ulong)seed)];
-
     /// <summary>Returns the seeds of a command line.</summary>
     public static ulong[] Of(WhatIfArguments arguments)
     {
-        string? seed = arguments.ValueOf(WhatIfOptions.Seed);
-        string? seeds = arguments.ValueOf(WhatIfOptions.Seeds);
+        string? seed = arguments.ValueOf(OptionNames.Seed);
+        string? seeds = arguments.ValueOf(OptionNames.Seeds);
         if (seed is not null && seeds is not null)
         {
             throw new UsageException($"--seed {seed}: cannot be used with --seeds {seeds}");

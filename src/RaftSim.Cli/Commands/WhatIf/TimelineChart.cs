@@ -1,7 +1,7 @@
-using RaftSim.Cli.Advisor;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Advisor;
+using RaftSim.WhatIf.Reports;
 using static System.FormattableString;
 
 namespace RaftSim.Cli.Commands.WhatIf;

@@ -1,7 +1,7 @@
 using System.CommandLine;
-using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Api;
 using RaftSim.Simulation.Scenarios;
+using RaftSim.WhatIf.Advisor;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
@@ -51,7 +51,7 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
             return 0;
         }
 
-        (WhatIfArguments arguments, bool isCheckUp) = ApplyDefaults(WhatIfArguments.Of(parsed));
+        (WhatIfArguments arguments, bool isCheckUp) = ApplyDefaults(WhatIfCommandLine.ArgumentsOf(parsed));
 
         // Rejects invalid seeds before a file or a cluster is read.
         SeedList.Of(arguments);
@@ -81,15 +81,15 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
     // Chooses between a single scenario and the check-up, and makes that mode's defaults explicit.
     private static (WhatIfArguments, bool IsCheckUp) ApplyDefaults(WhatIfArguments arguments)
     {
-        bool hasEvent = WhatIfOptions.Events.Any(option => arguments.ValueOf(option) is not null);
+        bool hasEvent = WhatIfOptions.Events.Any(option => arguments.ValueOf(option.Name) is not null);
         Option? eventOption = WhatIfOptions.Events.Append(WhatIfOptions.RestartAfter)
-            .FirstOrDefault(option => arguments.ValueOf(option) is not null);
-        bool isCheckUp = arguments.Has(WhatIfOptions.CheckUp)
-            || (arguments.ScenarioSource is null && eventOption is null && arguments.ValueOf(WhatIfOptions.From) is not null);
+            .FirstOrDefault(option => arguments.ValueOf(option.Name) is not null);
+        bool isCheckUp = arguments.Has(OptionNames.CheckUp)
+            || (arguments.ScenarioSource is null && eventOption is null && arguments.ValueOf(OptionNames.From) is not null);
         if (!isCheckUp)
         {
             bool hasScenario = hasEvent || arguments.ScenarioSource is not null;
-            return (hasScenario ? arguments : arguments.With(WhatIfOptions.Stop, "1"), false);
+            return (hasScenario ? arguments : arguments.With(WhatIfOptions.Stop.Name, "1"), false);
         }
 
         if (eventOption is not null)
@@ -97,21 +97,21 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
             throw new UsageException($"--check-up: runs its own scenarios, so it cannot be used with {eventOption.Name}");
         }
 
-        bool hasSeeds = (arguments.ValueOf(WhatIfOptions.Seed) ?? arguments.ValueOf(WhatIfOptions.Seeds)) is not null;
-        arguments = arguments.Without(WhatIfOptions.CheckUp);
-        return (hasSeeds ? arguments : arguments.With(WhatIfOptions.Seeds, SeedList.CheckUpDefault), true);
+        bool hasSeeds = (arguments.ValueOf(OptionNames.Seed) ?? arguments.ValueOf(OptionNames.Seeds)) is not null;
+        arguments = arguments.Without(OptionNames.CheckUp);
+        return (hasSeeds ? arguments : arguments.With(OptionNames.Seeds, SeedList.CheckUpDefault), true);
     }
 
     private async Task<WhatIfInput> ReadAsync(WhatIfArguments arguments, CancellationToken cancellation)
     {
         WhatIfInput input = WhatIfInput.Open(arguments.ScenarioSource, terminal);
-        if (arguments.ValueOf(WhatIfOptions.From) is not { } address)
+        if (arguments.ValueOf(OptionNames.From) is not { } address)
         {
             return input;
         }
 
         IEnumerable<string> ignored = new[] { WhatIfOptions.Servers, WhatIfOptions.Zones }
-            .Where(option => arguments.ValueOf(option) is not null)
+            .Where(option => arguments.ValueOf(option.Name) is not null)
             .Select(static option => $"{option.Name} is ignored, because the servers were read; --more-servers adds some.");
         using OperatorClient client = ApiOptions.Connect(parsed, terminal, "--from", address);
         WhatIfCluster imported = await WhatIfCluster.ReadAsync(client, cancellation);

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
-using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Syntax;
 using RaftSim.Server;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
+using RaftSim.WhatIf.Advisor;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
@@ -14,11 +14,8 @@ namespace RaftSim.Cli.Commands.WhatIf;
 /// </summary>
 /// <param name="Source">The name of the file or example; empty for none.</param>
 /// <param name="Text">Its text.</param>
-internal sealed record WhatIfInput(string Source, string Text)
+internal sealed record WhatIfInput(string Source, string Text) : IWhatIfInput
 {
-    /// <summary>The time of the first event that an option causes.</summary>
-    public static Duration FirstEventTime { get; } = Duration.Seconds(10);
-
     /// <summary>The running cluster; null for none.</summary>
     public SimScenario? Cluster { get; init; }
 
@@ -31,7 +28,7 @@ internal sealed record WhatIfInput(string Source, string Text)
     /// <summary>Assumptions about what it did not report or what cannot be simulated, one sentence each.</summary>
     public IReadOnlyList<string> Assumptions { get; init; } = [];
 
-    /// <summary>Whether a server that failed just before the import could have gone undetected.</summary>
+    /// <inheritdoc/>
     public bool MayMissRecentFailure { get; init; }
 
     /// <summary>
@@ -77,35 +74,35 @@ internal sealed record WhatIfInput(string Source, string Text)
         throw new UsageException($"\"{nameOrPath}\": no such file or example; {hint}");
     }
 
-    /// <summary>Builds the scenario for a command line. An error names the option or the position in the file.</summary>
+    /// <inheritdoc/>
     public WhatIfScenario BuildScenario(WhatIfArguments arguments)
     {
         ScenarioSource builder = new(Source, Text);
         AddCluster(builder, arguments);
         AddEvents(builder, arguments);
         SimScenario parsed = builder.Read(Cluster);
-        WhatIfScenario scenario = new(arguments, builder.Title, parsed);
-        if (arguments.ValueOf(WhatIfOptions.MoreServers) is { } more)
+        WhatIfScenario scenario = new(arguments, builder.Title, parsed, SeedList.Of(arguments));
+        if (arguments.ValueOf(OptionNames.MoreServers) is { } more)
         {
             scenario = ScaleOut.Apply(scenario, more);
         }
 
-        if (arguments.ValueOf(WhatIfOptions.Rolling) is { } rolling)
+        if (arguments.ValueOf(OptionNames.Rolling) is { } rolling)
         {
             scenario = RollingPlan.Apply(scenario, rolling, TimeOf(arguments, WhatIfOptions.RestartAfter));
         }
 
-        bool isOneAtATime = arguments.Has(WhatIfOptions.OneAtATime);
+        bool isOneAtATime = arguments.Has(OptionNames.OneAtATime);
         if (TimeOf(arguments, WhatIfOptions.Spacing) is { } spacing)
         {
             scenario = Pacing.ApplySpacing(scenario, spacing, isOneAtATime);
         }
         else if (isOneAtATime)
         {
-            throw new UsageException("--one-at-a-time: needs the time between two servers, such as --spacing 1m");
+            throw new WhatIfException("--one-at-a-time: needs the time between two servers, such as --spacing 1m");
         }
 
-        return arguments.Has(WhatIfOptions.RemoveDead) ? Pacing.RemoveDeadFirst(scenario) : scenario;
+        return arguments.Has(OptionNames.RemoveDead) ? Pacing.RemoveDeadFirst(scenario) : scenario;
     }
 
     private static void AddCluster(ScenarioSource builder, WhatIfArguments arguments)
@@ -117,60 +114,61 @@ internal sealed record WhatIfInput(string Source, string Text)
         ];
         foreach ((Option option, string token) in overrides)
         {
-            builder.Add(option.Name, arguments.ValueOf(option), $"{token} {arguments.ValueOf(option)}", token);
+            builder.Add(option.Name, arguments.ValueOf(option.Name), $"{token} {arguments.ValueOf(option.Name)}", token);
         }
 
-        foreach (string setting in arguments.ValuesOf(WhatIfOptions.Timing))
+        foreach (string setting in arguments.ValuesOf(OptionNames.Timing))
         {
-            builder.Add(WhatIfOptions.Timing.Name, setting, $"timing {setting}");
+            builder.Add(OptionNames.Timing, setting, $"timing {setting}");
         }
 
         foreach ((string name, Option<string?> option) in AutopilotConfigCommands.Options)
         {
-            builder.Add(option.Name, arguments.ValueOf(option), $"autopilot {name}={arguments.ValueOf(option)}");
+            builder.Add(option.Name, arguments.ValueOf(option.Name), $"autopilot {name}={arguments.ValueOf(option.Name)}");
         }
     }
 
     private void AddEvents(ScenarioSource builder, WhatIfArguments arguments)
     {
-        string? version = arguments.ValueOf(WhatIfOptions.NewVersion);
-        Add(WhatIfOptions.Stop, selector => $"at {FirstEventTime} stop {SelectorOf(selector)}");
-        Add(WhatIfOptions.Kill, selector => $"at {FirstEventTime} kill {SelectorOf(selector)}");
-        Add(WhatIfOptions.Isolate, selector => $"at {FirstEventTime} isolate {SelectorOf(selector)}");
+        Duration start = WhatIfScenario.FirstEventTime;
+        string? version = arguments.ValueOf(OptionNames.NewVersion);
+        Add(WhatIfOptions.Stop, selector => $"at {start} stop {SelectorOf(selector)}");
+        Add(WhatIfOptions.Kill, selector => $"at {start} kill {SelectorOf(selector)}");
+        Add(WhatIfOptions.Isolate, selector => $"at {start} isolate {SelectorOf(selector)}");
         Add(WhatIfOptions.Delay, delay =>
         {
             int sign = delay.LastIndexOf('=');
             return sign > 0
-                ? $"at {FirstEventTime} delay {SelectorOf(delay[..sign])} {delay[(sign + 1)..]}"
-                : $"at {FirstEventTime} delay all {delay}";
+                ? $"at {start} delay {SelectorOf(delay[..sign])} {delay[(sign + 1)..]}"
+                : $"at {start} delay all {delay}";
         });
-        Add(WhatIfOptions.Upgrade, selector => $"at {FirstEventTime} upgrade {SelectorOf(selector)} {version ?? "newer"}");
+        Add(WhatIfOptions.Upgrade, selector => $"at {start} upgrade {SelectorOf(selector)} {version ?? "newer"}");
         Add(WhatIfOptions.Add, count => $"at 20s add {count}{(version is null ? "" : $" version {version}")}");
-        if (arguments.ValueOf(WhatIfOptions.Rolling) is not RollingPlan.Reboot
+        if (arguments.ValueOf(OptionNames.Rolling) is not RollingPlan.Reboot
             && TimeOf(arguments, WhatIfOptions.RestartAfter) is { } downtime)
         {
-            Add(WhatIfOptions.RestartAfter, _ => $"at {FirstEventTime + downtime} restart all");
-            if (arguments.ValueOf(WhatIfOptions.Isolate) is not null)
+            Add(WhatIfOptions.RestartAfter, _ => $"at {start + downtime} restart all");
+            if (arguments.ValueOf(OptionNames.Isolate) is not null)
             {
-                Add(WhatIfOptions.RestartAfter, _ => $"at {FirstEventTime + downtime} heal");
+                Add(WhatIfOptions.RestartAfter, _ => $"at {start + downtime} heal");
             }
         }
 
         void Add(Option option, Func<string, string> line)
         {
-            if (arguments.ValueOf(option) is { } value)
+            if (arguments.ValueOf(option.Name) is { } value)
             {
                 builder.Add(option.Name, value, line(value));
             }
         }
     }
 
-    private static Duration? TimeOf(WhatIfArguments arguments, Option option) => arguments.ValueOf(option) switch
+    private static Duration? TimeOf(WhatIfArguments arguments, Option option) => arguments.ValueOf(option.Name) switch
     {
         null => null,
         var text when Duration.TryParse(text, out Duration time, out _) && time > Duration.Zero && time <= SimWorld.DurationMax =>
             time,
-        var text => throw new UsageException($"{option.Name} {text}: must be a time above 0, such as 30s"),
+        var text => throw new WhatIfException($"{option.Name} {text}: must be a time above 0, such as 30s"),
     };
 
     // A number N selects any N servers.

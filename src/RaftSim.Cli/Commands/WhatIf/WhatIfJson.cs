@@ -1,8 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using RaftSim.Cli.Advisor;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Advisor;
+using RaftSim.WhatIf.Reports;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
@@ -30,7 +30,7 @@ internal static class WhatIfJson
             ["Question"] = check.Title,
             ["Result"] = check.Result,
             ["Verdict"] = check.Verdict,
-            ["Command"] = check.Arguments?.ToString(),
+            ["Command"] = check.Arguments?.ToCommand(),
             ["Answer"] = check.Outcome is { } outcome ? Encode(outcome, []) : null,
         });
         json["Warnings"] = ArrayOf(checkUp.Warnings);
@@ -85,7 +85,7 @@ internal static class WhatIfJson
             ["Cost"] = remedy.Cost,
             ["Grade"] = remedy.Outcome.Result.Grade.Label,
             ["Verdict"] = remedy.Outcome.Result.Verdict,
-            ["Command"] = remedy.Outcome.WhatIf.Arguments.ToString(),
+            ["Command"] = remedy.Outcome.WhatIf.Arguments.ToCommand(),
         }),
         ["Tried"] = ArrayOf(advice.TriedKinds),
         ["Notes"] = ArrayOf(advice.Notes),
@@ -94,7 +94,7 @@ internal static class WhatIfJson
     private static JsonObject Encode(WhatIfScenario scenario, WhatIfAnswer result, RunReport report) => new()
     {
         ["Seed"] = report.Seed,
-        ["Replay"] = scenario.Replay(report.Seed).ToString(),
+        ["Replay"] = scenario.Replay(report.Seed).ToCommand(),
         ["Survives"] = report.Survives,
         ["WritesWaited"] = ReportTable.TimeOf(report.Standstill),
         ["Leaderless"] = ReportTable.TimeOf(report.Leaderless),

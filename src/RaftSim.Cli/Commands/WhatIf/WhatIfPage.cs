@@ -1,10 +1,10 @@
 using System.Net;
 using System.Text;
-using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Output;
 using RaftSim.Cli.Processes;
 using RaftSim.Simulation.Recording;
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Advisor;
+using RaftSim.WhatIf.Reports;
 using static System.FormattableString;
 
 namespace RaftSim.Cli.Commands.WhatIf;
@@ -128,7 +128,7 @@ internal sealed class WhatIfPage : IReportWriter
             _html.Append("</section>\n");
         }
 
-        return End(checkUp.Cluster.Arguments.With(WhatIfOptions.CheckUp));
+        return End(checkUp.Cluster.Arguments.With(OptionNames.CheckUp));
     }
 
     // A row's link is on its first cell. In a narrow window, each cell shows its column title from the data-title attribute.
@@ -154,7 +154,7 @@ internal sealed class WhatIfPage : IReportWriter
     private string End(WhatIfArguments arguments)
     {
         Add("p", $"Simulated by RaftSim {ProgramInfo.Version}. No real server was changed. To run it again:", "dim end");
-        Add("pre", arguments.ToString());
+        Add("pre", arguments.ToCommand());
         return _html.ToString();
     }
 

@@ -1,5 +1,5 @@
-using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Output;
+using RaftSim.WhatIf.Advisor;
 using Spectre.Console;
 
 namespace RaftSim.Cli.Commands.WhatIf;

@@ -1,6 +1,6 @@
-using RaftSim.Cli.Advisor;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Advisor;
+using RaftSim.WhatIf.Reports;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
@@ -52,10 +52,10 @@ internal sealed class WhatIfReport(IReportWriter writer)
             WhatIfArguments worst = scenario.Replay(outcome.Result.Worst.Seed);
             if (scenario.Product == Product.RaftSim)
             {
-                worst = worst.With(WhatIfOptions.Html, "worst.html");
+                worst = worst.With(WhatIfOptions.Html.Name, "worst.html");
             }
 
-            WriteLine($"See the worst run: {worst}");
+            WriteLine($"See the worst run: {worst.ToCommand()}");
         }
     }
 
@@ -73,7 +73,7 @@ internal sealed class WhatIfReport(IReportWriter writer)
         {
             WriteLine($"  {text}", LineStyle.Remedy);
             WriteLines([$"    Cost: {cost}.", $"    {remedied.Result.Grade.Headline}"]);
-            WriteLine($"    {remedied.WhatIf.Arguments}", LineStyle.Command);
+            WriteLine($"    {remedied.WhatIf.Arguments.ToCommand()}", LineStyle.Command);
         }
 
         WriteLines(advice.Notes.Select(static note => $"  {note}"));
@@ -91,7 +91,8 @@ internal sealed class WhatIfReport(IReportWriter writer)
         WriteLists(checkUp.Sections);
         WriteLine("The report for each row", LineStyle.Heading);
         WriteLines(
-            checkUp.Checks.Where(static check => check.Arguments is not null).Select(static check => $"  {check.Arguments}"),
+            checkUp.Checks.Where(static check => check.Arguments is not null)
+                .Select(static check => $"  {check.Arguments!.ToCommand()}"),
             LineStyle.Command);
         foreach (Check check in checkUp.Checks)
         {

@@ -1,11 +1,12 @@
 using RaftSim.Simulation;
-using RaftSim.Simulation.Reports;
+using RaftSim.WhatIf.Advisor;
+using RaftSim.WhatIf.Reports;
 using Spectre.Console;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>Runs scenarios under many seeds, on every core, and reports the progress. It catches Ctrl+C.</summary>
-internal sealed class WhatIfRunner(Terminal terminal)
+internal sealed class WhatIfRunner(Terminal terminal) : IWhatIfRunner
 {
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan _reportInterval = TimeSpan.FromSeconds(5);
@@ -14,22 +15,18 @@ internal sealed class WhatIfRunner(Terminal terminal)
     private long _reportedAt = terminal.Time.GetTimestamp();
     private int _step;
 
-    /// <summary>The number of steps of a job that has several, for the progress; otherwise 0.</summary>
+    /// <inheritdoc/>
     public int StepCount { get; set; }
 
-    /// <summary>Whether Ctrl+C has prevented a run, or ended one.</summary>
+    /// <inheritdoc/>
     public bool IsInterrupted { get; private set; }
 
     private string Position => _step == 0 ? "" : $" (step {_step} of {StepCount})";
 
-    /// <summary>Counts the following runs as the next step.</summary>
+    /// <inheritdoc/>
     public void BeginStep() => _step++;
 
-    /// <summary>Returns the reports of the runs that were completed, in the order of the seeds.</summary>
-    /// <param name="scenarioOf">Returns the scenario for a seed.</param>
-    /// <param name="seeds">The seeds. They are started in this order.</param>
-    /// <param name="label">The progress label; empty for the main scenario.</param>
-    /// <param name="failFast">Whether the first run that fails cancels the others.</param>
+    /// <inheritdoc/>
     public RunReport[] Run(
         Func<ulong, SimScenario> scenarioOf, IReadOnlyList<ulong> seeds, string label, bool failFast = false)
     {
@@ -78,10 +75,6 @@ internal sealed class WhatIfRunner(Terminal terminal)
             }
         }
     }
-
-    /// <summary>Returns whether the cluster survives and meets all expectations under every seed.</summary>
-    public bool Passes(Func<ulong, SimScenario> scenarioOf, IReadOnlyList<ulong> seeds, string label) =>
-        Run(scenarioOf, seeds, label, failFast: true).Count(static report => !WhatIfOutcome.Fails(report)) == seeds.Count;
 
     private void ShowProgress(Task task, Func<int> done, int count, string label)
     {

@@ -1,6 +1,4 @@
-using RaftSim.Simulation.Scenarios;
-
-namespace RaftSim.Simulation.Nomad;
+namespace RaftSim.Simulation.Scenarios;
 
 /// <summary>The addresses in Nomad's <c>retry_join</c>, which all servers share. Added servers follow at its end.</summary>
 /// <param name="cluster">The cluster.</param>

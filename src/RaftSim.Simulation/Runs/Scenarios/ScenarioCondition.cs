@@ -1,7 +1,6 @@
 using System.Globalization;
 using RaftSim.Autopilot;
 using RaftSim.Raft;
-using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Simulation.Scenarios;
 
@@ -81,7 +80,7 @@ internal sealed class ScenarioCondition(ServerResolver resolver)
         {
             int[] mismatches = [.. find(backend).Where(server => !HasSuffrage(words[0], config, backend.IdOf(server)))];
             string actual = words[0] switch { "vote" => "no vote", "no-vote" => "a vote", _ => "not been removed" };
-            string names = ReportText.Join([.. mismatches.Select(backend.NameOf)]);
+            string names = NameList.Join([.. mismatches.Select(backend.NameOf)]);
             string verb = mismatches.Length > 1 ? "have" : "has";
             return mismatches.Length == 0 ? null : $"{names} {verb} {actual}";
         });
@@ -122,7 +121,7 @@ internal sealed class ScenarioCondition(ServerResolver resolver)
         [
             .. state.Servers.Where(server => !server.Health.Healthy).Select(server => backend.NameOf(server.Server.Id)),
         ];
-        return $"{ReportText.Join(names)} {(names.Length > 1 ? "are" : "is")} unhealthy";
+        return $"{NameList.Join(names)} {(names.Length > 1 ? "are" : "is")} unhealthy";
     }
 
     private static string? DescribeOtherVersion(SimBackend backend, AutopilotState state, string version)

@@ -41,7 +41,7 @@ internal sealed partial class ScenarioParser
                 new($"must make at most {RequestsMax} requests in {Scenario.Duration}: use a longer interval or a shorter run",
                     line.Words[^1]),
             "timing" when cluster.Product == Product.RaftSim => cluster.Timing.Validate(),
-            "timing" when new Nomad.JoinList(cluster, InitialCount).FirstInvalidItem is { } word
+            "timing" when new JoinList(cluster, InitialCount).FirstInvalidItem is { } word
                 && Array.Exists(line.Words, one => one.EndsWith($"={cluster.Timing.RetryJoin}", StringComparison.Ordinal)) =>
                 $"retry_join '{word}': must be an initial server, {ScenarioTiming.SilentAddress} or {ScenarioTiming.AutoJoin}",
             _ => null,

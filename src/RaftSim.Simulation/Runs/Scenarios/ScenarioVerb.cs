@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
-using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Simulation.Scenarios;
 
@@ -255,7 +254,7 @@ internal sealed partial class ScenarioVerb(string[] words, ServerResolver resolv
         {
             bool includesNear = hasFarSide || IsAll(backend, near);
             int[] others = [.. far(backend).Where(server => includesNear || !near.Contains(server))];
-            string from = hasFarSide ? ReportText.Join([.. others.Select(backend.NameOf)]) : "the others";
+            string from = hasFarSide ? NameList.Join([.. others.Select(backend.NameOf)]) : "the others";
             backend.ReportAction(
                 span > Duration.Zero ? $"{{who}} is {span} away from {from}" : $"{{who}} is near {from} again", near);
             foreach (int one in near)

@@ -1,6 +1,5 @@
 using RaftSim.Raft;
 using RaftSim.Simulation.Checkers;
-using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Simulation.Scenarios;
 
@@ -154,7 +153,7 @@ internal sealed class Script(SimBackend backend)
 
         if (differences.Length > 0)
         {
-            throw ScenarioVerb.Failure($"the cluster cannot start as described: {ReportText.Join(differences)}");
+            throw ScenarioVerb.Failure($"the cluster cannot start as described: {NameList.Join(differences)}");
         }
     }
 

@@ -1,7 +1,6 @@
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
-using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Simulation.Scenarios;
 
@@ -26,7 +25,7 @@ internal abstract class SimBackend
     public Script Script { get; }
 
     /// <summary>Records the report of the run. Default: none. Recording does not affect the run.</summary>
-    public ReportRecorder? Recorder { get; set; }
+    public IScenarioRecorder? Recorder { get; set; }
 
     /// <summary>The time since the servers first started.</summary>
     public abstract Duration Now { get; }

@@ -1,7 +1,5 @@
 using System.Globalization;
-using RaftSim.Simulation.Nomad;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Reports;
 using RaftSim.Simulation.Timing;
 
 namespace RaftSim.Simulation;
@@ -69,7 +67,7 @@ public sealed record SimScenario
     /// <summary>Whether the run starts when the cluster is stable, and not when its servers start.</summary>
     internal bool StartsSettled { get; init; }
 
-    /// <summary>The startup delay of a server that a step starts. Only <see cref="TimingJitter"/> sets it.</summary>
+    /// <summary>The startup delay of a server that a step starts. Only the timing jitter of what-if sets it.</summary>
     internal Duration StartDelay { get; init; }
 
     /// <summary>
@@ -79,10 +77,6 @@ public sealed record SimScenario
 
     /// <summary>The request interval in a what-if run, unless the scenario specifies one.</summary>
     internal static Duration DefaultRequestGap => Duration.Milliseconds(200);
-
-    /// <summary>Whether disks may be lost, corrupted or copied. Then even correct servers can violate an invariant.</summary>
-    private bool MayLoseData => IsSwarm || Faults.Kinds.Count > 0
-        || Steps.Any(static step => step.Has(VerbTraits.DataLoss));
 
     /// <summary>The number of servers at the end of the run.</summary>
     internal int ServerCount => IsSwarm
@@ -141,43 +135,6 @@ public sealed record SimScenario
         SimWorld world = World(adjust: adjust);
         world.Decisions = decisions;
         return world.Runner.RunAndClose(Duration);
-    }
-
-    /// <summary>
-    /// Runs the scenario on a stable cluster and returns a report of what an operator would have observed. There are a few writes
-    /// a second, unless the scenario specifies otherwise. A failed expectation is added to the report and does not end the run.
-    /// The cluster need not recover.
-    /// </summary>
-    /// <param name="seed">The seed, in place of <see cref="Seed"/>.</param>
-    /// <param name="prepare">Called with the world before it runs, to set its record or trace. Default: nothing.</param>
-    internal RunReport Tell(ulong seed, Action<SimWorld>? prepare = null) => Report(null, seed, prepare, isChecked: true);
-
-    /// <summary>
-    /// Returns the same report as <see cref="Tell"/>, in a fraction of the time: only the basic Raft invariants are
-    /// checked, and the quiescent end of the run is skipped (<see cref="QuiescenceDetector"/>). Neither shortcut applies if the
-    /// scenario can lose data.
-    /// </summary>
-    /// <param name="isCancelled">As soon as it returns true, <see cref="OperationCanceledException"/> is thrown.</param>
-    /// <param name="seed">The seed, in place of <see cref="Seed"/>.</param>
-    /// <param name="prepare">Called with the world before it runs. Default: nothing.</param>
-    /// <param name="isChecked">Whether to disable both shortcuts, so that all checkers observe the whole run.</param>
-    internal RunReport Report(Func<bool>? isCancelled, ulong seed, Action<SimWorld>? prepare = null, bool isChecked = false)
-    {
-        SimScenario effective = this with { Seed = seed, StartsSettled = true, RequestGap = RequestGap ?? DefaultRequestGap };
-        if (Cluster.Product != Product.RaftSim)
-        {
-            NomadBackend model = new(effective with { RequestGap = RequestGap }, isCancelled);
-            model.Recorder = new(model);
-            return model.Recorder.End(seed, model.Run());
-        }
-
-        Profile profile = isChecked || MayLoseData ? Profile.Checked : Profile.RecordOnly;
-        SimWorld world = effective.World(adjust: options => options with { Profile = profile });
-        ReportRecorder recorder = new(world.Runner.Backend!);
-        world.Runner.Backend!.Recorder = recorder;
-        world.IsCancelled = isCancelled;
-        prepare?.Invoke(world);
-        return recorder.End(seed, world.Runner.RunWithoutRecovery(Duration));
     }
 
     /// <summary>Creates the world, which must then run for <see cref="Duration"/>.</summary>

@@ -1,7 +1,6 @@
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
-using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Simulation.Scenarios;
 

@@ -1,5 +1,3 @@
-using RaftSim.Simulation.Reports;
-
 namespace RaftSim.Simulation;
 
 /// <summary>The events that a what-if report treats specially.</summary>
@@ -59,6 +57,6 @@ internal readonly record struct WorldEvent(
         string[] names = Array.ConvertAll(side.ToArray(), static server => $"s{server}");
         return new(
             $"network splits: {string.Join(' ', names)} on one side",
-            $"the network splits, with {ReportText.Join(names)} on one side");
+            $"the network splits, with {NameList.Join(names)} on one side");
     }
 }

@@ -1,13 +1,13 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using RaftSim.Cli;
-using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Commands;
 using RaftSim.Cli.Commands.Evaluation;
 using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Simulation;
-using RaftSim.Simulation.Campaigns;
+using RaftSim.Verification.Campaigns;
+using RaftSim.WhatIf.Advisor;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -37,7 +37,7 @@ public sealed class FileFuzzTests
             Assert.Equal(written, SimScenario.Parse(written).ToString());
             return null;
         }
-        catch (UsageException e)
+        catch (WhatIfException e)
         {
             return CommandLine.FormatError(e.Message);
         }

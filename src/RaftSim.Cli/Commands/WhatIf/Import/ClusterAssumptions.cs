@@ -1,11 +1,11 @@
 using System.Globalization;
 using RaftSim.Autopilot;
 using RaftSim.Cli.Api;
+using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Reports;
-using static RaftSim.Cli.Advisor.ClusterFindings;
+using static RaftSim.Cli.Commands.WhatIf.ClusterFindings;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>Describes what is unknown about a running cluster, and what the simulator does not model.</summary>
 internal static class ClusterAssumptions
@@ -95,7 +95,7 @@ internal static class ClusterAssumptions
                 .Where(static name => !name.Real.Equals(name.Used, StringComparison.Ordinal)).Distinct()
                 .Select(static name => $"{name.Used} for \"{name.Real}\""),
         ];
-        yield return If(renamed.Length > 0, $"Names must be unique words, so the scenario uses {ReportText.Join(renamed)}.");
+        yield return If(renamed.Length > 0, $"Names must be unique words, so the scenario uses {NameList.Join(renamed)}.");
     }
 
     private static IEnumerable<string> Rules(ClusterReport report)

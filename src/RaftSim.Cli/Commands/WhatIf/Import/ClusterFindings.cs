@@ -1,9 +1,9 @@
 using System.Globalization;
 using RaftSim.Autopilot;
+using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Reports;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>Describes what a running cluster reported.</summary>
 internal static class ClusterFindings
@@ -20,7 +20,7 @@ internal static class ClusterFindings
 
     /// <inheritdoc cref="DescribeServers(IEnumerable{ReportedServer}, string, string)"/>
     public static string DescribeServers(IEnumerable<string> names, string singular, string plural) =>
-        names.ToArray() is { Length: > 0 } all ? $"{ReportText.Join(all)} {(all.Length == 1 ? singular : plural)}" : "";
+        names.ToArray() is { Length: > 0 } all ? $"{NameList.Join(all)} {(all.Length == 1 ? singular : plural)}" : "";
 
     private static IEnumerable<string> Servers(ClusterReport report)
     {
@@ -90,12 +90,12 @@ internal static class ClusterFindings
             .. ScenarioSettings.Format(report.Autopilot).Split(' ')
                 .Except(ScenarioSettings.Format(AutopilotConfig.Default).Split(' '), StringComparer.Ordinal),
         ];
-        yield return changed.Length == 0 ? "Autopilot has its default settings." : $"Autopilot has {ReportText.Join(changed)}.";
+        yield return changed.Length == 0 ? "Autopilot has its default settings." : $"Autopilot has {NameList.Join(changed)}.";
         yield return report.PruneDelay > Duration.Zero
             ? $"A failed server is kept for {report.PruneDelay}, unless its removal raises the failure tolerance."
             : "";
         yield return report.Timing.Length > 0
-            ? $"{report.QueriedServer!.Name} has {ReportText.Join(report.Timing.Split(' '))}."
+            ? $"{report.QueriedServer!.Name} has {NameList.Join(report.Timing.Split(' '))}."
             : "";
     }
 }

@@ -2,12 +2,11 @@ using System.Globalization;
 using System.Net;
 using RaftSim.Autopilot;
 using RaftSim.Cli.Api;
-using RaftSim.Cli.Commands;
 using RaftSim.Client;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>Interprets a running cluster's API responses: its product, servers and settings.</summary>
 internal sealed class ClusterReport

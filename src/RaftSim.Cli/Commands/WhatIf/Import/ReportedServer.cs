@@ -3,7 +3,7 @@ using RaftSim.Cli.Api;
 using RaftSim.Client;
 using RaftSim.Server;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>A server of a running cluster, merged from the Raft configuration, member list and health report.</summary>
 internal sealed record ReportedServer

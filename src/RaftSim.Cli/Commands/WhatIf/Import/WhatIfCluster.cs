@@ -3,7 +3,7 @@ using RaftSim.Cli.Api;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>A running RaftSim or Nomad cluster, imported as the cluster of a what-if scenario. The import is read-only.</summary>
 /// <param name="Cluster">The servers and their settings.</param>

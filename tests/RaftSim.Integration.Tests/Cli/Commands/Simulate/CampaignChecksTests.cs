@@ -2,6 +2,7 @@ using RaftSim.Cli.Campaigns;
 using RaftSim.Cli.Commands;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Timing;
+using RaftSim.Verification.Campaigns;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -129,7 +130,9 @@ public sealed class CampaignChecksTests
     private static (int Code, string Error) Conclude(SimulationRequest request, SimCampaign campaign)
     {
         using StringWriter error = new() { NewLine = "\n" };
-        int code = CampaignChecks.CheckCoverage(request, campaign, error.WriteLine);
+        CampaignRecord record = CampaignReport.Begin(request);
+        record.Campaign.Add(campaign);
+        int code = CampaignChecks.CheckCoverage(record, request.Requirements, error.WriteLine);
         return (code, error.ToString());
     }
 }

@@ -1,9 +1,10 @@
 using Microsoft.AspNetCore.Builder;
 using RaftSim.Cli;
-using RaftSim.Cli.Advisor;
+using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Simulation;
+using RaftSim.WhatIf.Reports;
 
 namespace RaftSim.Integration.Tests.Cli;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using RaftSim.Cli;
-using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Commands.WhatIf;
+using RaftSim.WhatIf.Advisor;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -72,6 +72,6 @@ public sealed class WhatIfEditTests
         RootCommand root =
             CommandLine.CreateRoot(new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, CurrentDirectory = "." });
         return new WhatIfInput("q.txt", scenario.Replace(';', '\n'))
-            .BuildScenario(WhatIfArguments.Of(root.Parse($"what-if {options}")));
+            .BuildScenario(WhatIfCommandLine.ArgumentsOf(root.Parse($"what-if {options}")));
     }
 }

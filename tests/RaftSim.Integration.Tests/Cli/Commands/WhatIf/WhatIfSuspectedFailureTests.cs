@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
-using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Api;
 using RaftSim.Client;
 using RaftSim.Simulation;
+using RaftSim.WhatIf.Advisor;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -81,7 +81,8 @@ public sealed class WhatIfSuspectedFailureTests : IDisposable
     [InlineData(false, 30)]
     public void Of_interchangeable_followers_only_one_is_assumed_to_have_failed(bool isSymmetric, int followers)
     {
-        WhatIfScenario whatIf = new(new(null, []), "", SimScenario.Parse("servers 30\nzones 3")) { IsSymmetric = isSymmetric };
+        WhatIfScenario whatIf =
+            new(new(null, []), "", SimScenario.Parse("servers 30\nzones 3"), Seeds: []) { IsSymmetric = isSymmetric };
 
         Assert.Equal(Enumerable.Range(0, followers), whatIf.DistinctFollowers);
     }
