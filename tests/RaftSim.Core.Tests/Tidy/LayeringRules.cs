@@ -24,18 +24,29 @@ internal static partial class LayeringRules
         ["RaftSim.Runtime"] = ["RaftSim.Core"],
         ["RaftSim.Simulation"] = ["RaftSim.Core"],
         ["RaftSim.Http"] = ["RaftSim.Core", "RaftSim.Runtime"],
-        ["RaftSim.Grpc"] = ["RaftSim.Core", "RaftSim.Http", "RaftSim.Runtime"],
-        ["RaftSim.Client"] = [],
-        ["RaftSim.Variables"] = ["RaftSim.Core", "RaftSim.Http", "RaftSim.Runtime"],
         ["RaftSim.DotNext"] = ["RaftSim.Core", "RaftSim.Runtime"],
         ["RaftSim.FaultTesting"] = ["RaftSim.Core", "RaftSim.DotNext", "RaftSim.Http", "RaftSim.Runtime", "RaftSim.Simulation"],
         ["RaftSim.Testing"] = ["RaftSim.FaultTesting"],
+
+        ["RaftSim.Client"] = [],
+        ["RaftSim.Grpc"] = ["RaftSim.Core", "RaftSim.Http", "RaftSim.Runtime"],
+        ["RaftSim.Variables"] = ["RaftSim.Core", "RaftSim.Http", "RaftSim.Runtime"],
+        ["RaftSim.Verification"] = ["RaftSim.Core", "RaftSim.Simulation", "RaftSim.Variables"],
+        ["RaftSim.WhatIf"] = ["RaftSim.Core", "RaftSim.Simulation"],
+
         ["RaftSim.Cli"] =
         [
             "RaftSim.Client", "RaftSim.Core", "RaftSim.DotNext", "RaftSim.Http", "RaftSim.Runtime", "RaftSim.Simulation",
-            "RaftSim.Variables",
+            "RaftSim.Variables", "RaftSim.Verification", "RaftSim.WhatIf",
         ],
     };
+
+    /// <summary>The projects of the core, which use no others, whatever their own rules allow.</summary>
+    public static IReadOnlyList<string> CoreProjects { get; } =
+    [
+        "RaftSim.Core", "RaftSim.DotNext", "RaftSim.FaultTesting", "RaftSim.Http", "RaftSim.Runtime", "RaftSim.Simulation",
+        "RaftSim.Testing",
+    ];
 
     /// <summary>The directories of Core that have a rule.</summary>
     public static IEnumerable<string> Directories => _mayUse.Keys;
@@ -74,6 +85,12 @@ internal static partial class LayeringRules
         _mayReference.TryGetValue(project, out string[]? allowed)
             ? references.Except(allowed, StringComparer.Ordinal).Select(reference => $"{project} -> {reference}")
             : [$"{project} has no rule"];
+
+    /// <summary>Finds references from a project of the core to an extra or to the command.</summary>
+    public static IEnumerable<string> ReferencesOutOfCore(string project, IEnumerable<string> references) =>
+        CoreProjects.Contains(project, StringComparer.Ordinal)
+            ? references.Except(CoreProjects, StringComparer.Ordinal).Select(reference => $"{project} -> {reference}")
+            : [];
 
     // Neither the file's own namespace declaration nor a property in a pattern, { Server.Name: … }, counts as a use.
     [GeneratedRegex(@"(?<!namespace )\bRaftSim\.(?<whole>\w+)\b|(?<![\w.])(?<part>[A-Z]\w+)\.[A-Z]\w*\b(?!:)")]

@@ -42,11 +42,19 @@ public sealed class LayeringTests
 
     // Deterministic code does not depend on I/O code, and the simulator never uses the shells.
     [Fact]
-    public void Projects_reference_only_what_they_may() => AssertNone(SourceTree.Find("*.csproj", "src")
-        .SelectMany(file => LayeringRules.StrayReferences(
-            Path.GetFileNameWithoutExtension(file),
-            Load(file).Descendants("ProjectReference").Select(reference =>
-                Path.GetFileNameWithoutExtension(reference.Attribute("Include")!.Value.Replace('\\', '/'))))));
+    public void Projects_reference_only_what_they_may() => AssertReferences(LayeringRules.StrayReferences);
+
+    // The core can be read and used without what-if, verification, variables, gRPC and the client.
+    [Fact]
+    public void The_core_references_no_extra() => AssertReferences(LayeringRules.ReferencesOutOfCore);
+
+    [Theory]
+    [InlineData("RaftSim.Simulation", "RaftSim.WhatIf", "RaftSim.Simulation -> RaftSim.WhatIf")]
+    [InlineData("RaftSim.Testing", "RaftSim.Client", "RaftSim.Testing -> RaftSim.Client")]
+    [InlineData("RaftSim.Http", "RaftSim.Runtime", "")]
+    [InlineData("RaftSim.Cli", "RaftSim.WhatIf", "")]
+    public void A_reference_out_of_the_core_is_detected(string project, string reference, string found) =>
+        Assert.Equal(found, string.Join('\n', LayeringRules.ReferencesOutOfCore(project, [reference])));
 
     [Theory]
     [InlineData("RaftSim.Simulation", "RaftSim.Core", "")]
@@ -80,8 +88,16 @@ public sealed class LayeringTests
     [Theory]
     [InlineData("RaftSim.Core")]
     [InlineData("RaftSim.Simulation")]
+    [InlineData("RaftSim.Verification")]
+    [InlineData("RaftSim.WhatIf")]
     public void Consensus_code_is_built_with_overflow_checks(string project) => Assert.Equal(
         "true", Load($"src/{project}/{project}.csproj").Descendants("CheckForOverflowUnderflow").Single().Value);
+
+    private static void AssertReferences(Func<string, IEnumerable<string>, IEnumerable<string>> rule) => AssertNone(
+        SourceTree.Find("*.csproj", "src").SelectMany(file => rule(
+            Path.GetFileNameWithoutExtension(file),
+            Load(file).Descendants("ProjectReference").Select(reference =>
+                Path.GetFileNameWithoutExtension(reference.Attribute("Include")!.Value.Replace('\\', '/'))))));
 
     private static XDocument Load(string file) => XDocument.Load(Path.Combine(SourceTree.Root, file));
 
