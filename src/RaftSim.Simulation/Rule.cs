@@ -3,6 +3,9 @@ namespace RaftSim.Simulation;
 /// <summary>Argument validation. The exception for an invalid argument contains the name, the value and the rule.</summary>
 internal static class Rule
 {
+    /// <inheritdoc cref="SimWorld.DurationMax"/>
+    public static Duration LengthMax => Duration.Seconds(86_400 * 365);
+
     public static void Require(bool condition, string name, object value, string rule)
     {
         if (!condition)
@@ -31,5 +34,5 @@ internal static class Rule
 
     /// <summary>Requires a valid length of a run.</summary>
     public static void RequireLength(Duration value, string name) => Require(
-        value > Duration.Zero && value <= SimWorld.DurationMax, name, value, "must be above 0 and up to 8760h");
+        value > Duration.Zero && value <= LengthMax, name, value, "must be above 0 and up to 8760h");
 }

@@ -75,7 +75,7 @@ public static class SimOperatorExtensions
     public static void RemovePeer(this SimWorld world, int server, int? via = null)
     {
         SimOperatorClient client = ClientOf(world, via);
-        (string? id, string? address) = world.Addresses.Identify(world.ServerOf(server));
+        (string? id, string? address) = world.Parts.Addresses.Identify(world.Parts.ServerOf(server));
         client.Send<DoneReply>(new RemoveServerRequest(id, address));
     }
 #pragma warning restore RS0026
@@ -87,5 +87,5 @@ public static class SimOperatorExtensions
     }
 
     private static SimOperatorClient ClientOf(SimWorld world, int? via) =>
-        new(world ?? throw new ArgumentNullException(nameof(world)), via);
+        new(world?.Parts ?? throw new ArgumentNullException(nameof(world)), via);
 }

@@ -106,8 +106,20 @@ public sealed record SimOptions
     /// <summary>Whether a campaign requires the named faults of all its worlds together, so that this one need not.</summary>
     internal bool IsInCampaign { get; init; }
 
-    /// <summary>What is checked in the world.</summary>
-    internal Profile Profile { get; init; } = Profile.Checked;
+    /// <summary>Creates the simulator's own checkers. Default: all of them.</summary>
+    internal Func<SimWorld, IChecker[]> BuiltInCheckers { get; init; } = static world => world.Runner.AllCheckers();
+
+    /// <summary>Whether the trace hash covers each event, and the contents of messages, replies and writes.</summary>
+    internal bool HashesContents { get; init; } = true;
+
+    /// <summary>Whether a run requires progress under faults, and afterwards the right voters, leader and health.</summary>
+    internal bool ChecksClusterLiveness { get; init; } = true;
+
+    /// <summary>Whether the workload of a run includes <see cref="RareRequests"/>.</summary>
+    internal bool SendsRareRequests { get; init; }
+
+    /// <summary>Whether a run ends with checks that corrupt copies of data directories, and that stop servers.</summary>
+    internal bool EndsWithFaultFreeChecks { get; init; }
 
     /// <summary>
     /// Throws <see cref="ArgumentOutOfRangeException"/>, with the name of the value and the rule, if a value is out of

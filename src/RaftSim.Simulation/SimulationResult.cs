@@ -114,7 +114,7 @@ public sealed record SimulationResult
     public string Figures => Describe($"\nsetup: {Traits}");
 
     /// <summary>The named faults that the run lacked. <see cref="Faults"/> may count some that its last checks caused.</summary>
-    internal IReadOnlyList<FaultKind> NeverStruck { get; init; } = [];
+    internal IReadOnlyList<FaultKind> MissingFaults { get; init; } = [];
 
     // Splits off the first line, because an explanation may contain a stack trace.
     private string[] ExplanationParts => Violation?.Explanation.ReplaceLineEndings("\n").Split('\n', 2) ?? [];

@@ -4,7 +4,7 @@ using RaftSim.Runtime;
 using RaftSim.Server;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Checkers;
-using RaftSim.Simulation.Folders;
+using RaftSim.Simulation.Directories;
 
 namespace RaftSim.Testing;
 
@@ -106,7 +106,7 @@ internal class RealCluster : ClusterDriver
         ServerObserver observer = _observers[server];
         bool isOlder = Setup.CreateUpgraded is not null && !observer.IsUpgraded;
         Task<ServerReply> response = Nodes.Servers[server].RequestAsync(
-            isOlder ? KnownCommands.WithRequiredVersion(request, observer.Machine!, Validator) : request);
+            isOlder ? CommandValidation.WithRequiredVersion(request, observer.Machine!, Validator) : request);
         _ = ThenAsync(response, () =>
         {
             // An older version may know fewer queries.

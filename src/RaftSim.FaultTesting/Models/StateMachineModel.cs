@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using RaftSim.Server;
+using RaftSim.Simulation;
 using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Testing;
@@ -71,7 +72,7 @@ internal sealed class StateMachineModel(ScheduleRun run)
         && (operation.Call.IsQuery || operation.GetApplied().Length > 0 || IsValid(operation.Call.Payload));
 
     private bool IsValid(ReadOnlyMemory<byte> command) =>
-        KnownCommands.RejectionReason(_candidates[0].Replica.Machine, command) is null;
+        CommandValidation.RejectionReason(_candidates[0].Replica.Machine, command) is null;
 
     private void AddRequests(Operation operation)
     {

@@ -11,7 +11,7 @@ internal static class AddressFaults
 
     private static void Move(FaultContext fault)
     {
-        SimWorld world = fault.World;
+        World world = fault.World;
         if (world.Committed == LogIndex.Zero)
         {
             // Before there is a cluster, all servers need the same initial peers, which is the operators' task.

@@ -21,7 +21,7 @@ internal static class CloneFaults
 
     private static void InjectClone(FaultContext fault)
     {
-        SimWorld world = fault.World;
+        World world = fault.World;
         int original = fault.LeaderOrServer;
         bool isInPlace = fault.Draw.PerMille(CloneKey.IsInPlace, 500) && world.Clones.CanClone(original, isInPlace: true);
         if (world.Committed == LogIndex.Zero || !world.Clones.CanClone(original, isInPlace))
@@ -29,8 +29,8 @@ internal static class CloneFaults
             return;
         }
 
-        int clone = world.CopyDisk(original, isInPlace);
-        fault.EndLater(_lifetimeMin + fault.Draw.Around(CloneKey.Lifetime, _lifetimeMean), () => world.EndCopy(clone));
+        int clone = world.Clones.StartClone(original, isInPlace);
+        fault.EndLater(_lifetimeMin + fault.Draw.Around(CloneKey.Lifetime, _lifetimeMean), () => world.Clones.StopClone(clone));
         Disturb(fault, original, clone, 1);
         SendRequests(fault, clone, 1);
     }
@@ -39,7 +39,7 @@ internal static class CloneFaults
     // restarts the clone.
     private static void Disturb(FaultContext fault, int original, int clone, ulong count)
     {
-        SimWorld world = fault.World;
+        World world = fault.World;
         Draw draw = fault.Draw.At(clone).At(count);
         fault.Later(draw.Around(DisturbKey.Gap, _disturbMean), () =>
         {

@@ -15,9 +15,9 @@ internal static class DiskFaults
         new(FaultKind.StalledDisk, 10, Stall),
         new(FaultKind.FullDisk, 10, Fill),
         new(FaultKind.UnsyncedLoss, 12, context => context.CrashAndRestart(context.Server, context.Span, SimDiskCrash.LoseAll)),
-        new(FaultKind.TornWrite, 12, context => context.World.FailNext(context.LeaderOrServer, SimDiskFault.WriteTorn)),
-        new(FaultKind.FailedSync, 20, context => context.World.FailNext(context.LeaderOrServer, SimDiskFault.SyncFailure)),
-        new(FaultKind.FailedIo, 20, context => context.World.FailNext(context.LeaderOrServer, SimDiskFault.Failure)),
+        new(FaultKind.TornWrite, 12, context => context.World.Disks.FailNext(context.LeaderOrServer, SimDiskFault.WriteTorn)),
+        new(FaultKind.FailedSync, 20, context => context.World.Disks.FailNext(context.LeaderOrServer, SimDiskFault.SyncFailure)),
+        new(FaultKind.FailedIo, 20, context => context.World.Disks.FailNext(context.LeaderOrServer, SimDiskFault.Failure)),
         new(FaultKind.LyingSync, 10, context => InjectLatentFault(context, SimDiskFault.SyncLie)),
         new(FaultKind.MisdirectedWrite, 10, context => InjectLatentFault(context, SimDiskFault.Misdirected)),
         new(FaultKind.BitRot, 10, InjectBitRot),
@@ -38,29 +38,29 @@ internal static class DiskFaults
 
     private static void Wipe(FaultContext context) => WhenAllowed(context, () =>
     {
-        context.World.Wipe(context.Server);
+        context.World.Processes.Wipe(context.Server);
         context.RestartLater(context.Server);
     });
 
     private static void Slow(FaultContext context)
     {
-        SimWorld world = context.World;
+        World world = context.World;
         int server = context.Server;
-        world.SlowDisk(server, 2 << context.Draw.Below(SlowKey.Times, 10));
-        context.Impair([server], () => world.SlowDisk(server, 1));
+        world.Disks.SlowDisk(server, 2 << context.Draw.Below(SlowKey.Times, 10));
+        context.Impair([server], () => world.Disks.SlowDisk(server, 1));
     }
 
     private static void Stall(FaultContext context)
     {
         int server = context.LeaderOrServer;
-        context.World.StallDisk(server, context.Span);
+        context.World.Disks.StallDisk(server, context.Span);
     }
 
     private static void Fill(FaultContext context)
     {
-        SimWorld world = context.World;
+        World world = context.World;
         int server = context.LeaderOrServer;
-        world.FillDisk(server, isFull: true);
+        world.Disks.FillDisk(server, isFull: true);
         if (context.MustInject && context.Decision.Number > 1)
         {
             // A full disk still accepts data where space is already allocated, so write more than a segment of the log can hold.
@@ -68,14 +68,14 @@ internal static class DiskFaults
             context.Flood(world.Leader ?? server, commands, CommandBytes);
         }
 
-        context.Impair([server], () => world.FillDisk(server, isFull: false));
+        context.Impair([server], () => world.Disks.FillDisk(server, isFull: false));
     }
 
     // Injects a latent fault: the disk seems to work, but loses data. The server is crashed soon afterwards, before the
     // configuration can depend on that disk.
     private static void InjectLatentFault(FaultContext context, SimDiskFault fault) => WhenAllowed(context, () =>
     {
-        context.World.FailNext(context.Server, fault);
+        context.World.Disks.FailNext(context.Server, fault);
         EndLatentFault(context);
     });
 

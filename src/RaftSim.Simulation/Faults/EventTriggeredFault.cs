@@ -117,7 +117,7 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
     /// <summary>Injects one fault into a server. The part number selects the action, whichever server is the target.</summary>
     public void Inject(int victim, int part)
     {
-        SimWorld world = fault.World;
+        World world = fault.World;
         if (!world.IsUp(victim))
         {
             return;
@@ -125,7 +125,7 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
 
         if (fault.Decision.Kind == DecisionKind.Strike)
         {
-            world.Decisions?.TriggeredInjections.Add(Decision.Blow(fault.Decision.Number, part, victim, world.Now));
+            world.Filter.Decisions?.TriggeredInjections.Add(Decision.Blow(fault.Decision.Number, part, victim, world.Now));
         }
 
         Draw draw = DrawOf(part);
@@ -156,7 +156,7 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
                 world.Processes.Pause(victim, span, onEffect);
                 break;
             case 4 when fault.Budget.CanLoseDisk(victim):
-                world.Wipe(victim);
+                world.Processes.Wipe(victim);
                 onEffect();
                 fault.RestartLater(victim, span);
                 break;
@@ -170,7 +170,7 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
     // Executes an action that is specific to one trigger event.
     private void InjectSpecial(int victim, int family, Draw draw)
     {
-        SimWorld world = fault.World;
+        World world = fault.World;
         switch (family)
         {
             case Transfer:
@@ -188,7 +188,7 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
                 fault.CrashAndRestart(victim, draw.Around(ProvokedKey.Down, Duration.Milliseconds(50)));
                 break;
             case RemoveOrWipe when draw.PerMille(ProvokedKey.IsWiped, 500) && fault.Budget.CanLoseDisk(victim):
-                world.Wipe(victim);
+                world.Processes.Wipe(victim);
                 fault.RestartLater(victim, draw.Around(ProvokedKey.Down, Duration.Milliseconds(50)));
                 break;
             case RemoveOrWipe:
@@ -199,7 +199,7 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
 
     // Returns a callback that counts the injection at its first effect, and records coverage of the trigger event.
     private Action EffectCounter(TriggerEvent? trigger = null) =>
-        fault.NewEffectCounter() + (() => fault.World.Checkers.States.OnTriggeredFault(trigger ?? _trigger));
+        fault.NewEffectCounter() + (() => fault.World.Listeners.FaultTriggered?.Invoke(trigger ?? _trigger));
 
     // Returns the server that the trigger event concerns; null if the observation is not the awaited event.
     private int? SubjectOf(in ServerObservation seen) => _trigger switch

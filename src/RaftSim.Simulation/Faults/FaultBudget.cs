@@ -13,7 +13,7 @@ namespace RaftSim.Simulation.Faults;
 /// Whether servers may be lost while others seem dead. This loses nothing that is committed, but autopilot may then
 /// remove one server too many for the others to go on. Such a world need not recover.
 /// </param>
-internal sealed class FaultBudget(SimWorld world, bool ignoresSuspects)
+internal sealed class FaultBudget(World world, bool ignoresSuspects)
 {
     // How long a server may still be treated as dead after it was unresponsive.
     private static readonly Duration _suspectPeriod = Duration.Seconds(5);
@@ -41,7 +41,7 @@ internal sealed class FaultBudget(SimWorld world, bool ignoresSuspects)
     /// <summary>
     /// Returns whether the servers that stay at their configured addresses are no quorum of any configuration.
     /// </summary>
-    public static bool LeavesNoQuorum(SimWorld world, int[] moved)
+    public static bool LeavesNoQuorum(World world, int[] moved)
     {
         foreach (SimServer server in world.Servers)
         {
@@ -183,7 +183,7 @@ internal sealed class FaultBudget(SimWorld world, bool ignoresSuspects)
         || server.Impairments > 0
         || server.DisturbedAt + _suspectPeriod.Nanos > world.Timeline.Now;
 
-    private static SimServer? OwnerOf(SimWorld world, DiskId disk)
+    private static SimServer? OwnerOf(World world, DiskId disk)
     {
         foreach (SimServer server in world.Servers)
         {

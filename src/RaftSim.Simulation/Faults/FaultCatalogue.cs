@@ -8,25 +8,14 @@ internal static class FaultCatalogue
             .. NetworkFaults.All, .. ProcessFaults.All, .. DiskFaults.All, .. OperatorFaults.All, .. LeadershipFaults.All,
             .. PolicyFaults.All, .. AddressFaults.All, .. CloneFaults.All, .. LeaveFaults.All, .. RestoreFaults.All,
             .. RecoveryFaults.All, .. TokenFaults.All, .. SaveFaults.All, .. ForeignClusterFaults.All, .. RaceWindowFaults.All,
-            .. InstallationFaults.All, .. Continuous,
+            .. InstallationFaults.All,
+            .. from kind in FaultCounts.Kinds.ToArray() where !FaultKinds.IsDiscrete(kind) select new Entry(kind),
         ]);
-
-    // These kinds have no discrete injections. They affect messages or clocks until the fault phase ends.
-    private static Entry[] Continuous =>
-    [
-        new(FaultKind.Drop), new(FaultKind.Duplicate), new(FaultKind.Reorder), new(FaultKind.Delay), new(FaultKind.LateCopy),
-        new(FaultKind.CorruptFrame), new(FaultKind.Drift), new(FaultKind.Skew),
-    ];
 
     /// <summary>
     /// Returns the average time between two faults of a kind; 0 for those that affect messages or clocks.
     /// </summary>
     public static Duration MeanInterval(FaultKind kind) => Duration.Seconds(_entries[(int)kind].IntervalSeconds);
-
-    /// <summary>
-    /// Returns whether a kind is injected at discrete times, instead of affecting messages or clocks continuously.
-    /// </summary>
-    public static bool IsDiscrete(FaultKind kind) => _entries[(int)kind].Inject is not null;
 
     /// <summary>Returns the share of the worlds that have a kind; <see langword="null"/> if the seed decides.</summary>
     public static int? PerMille(FaultKind kind) => _entries[(int)kind].PerMille;

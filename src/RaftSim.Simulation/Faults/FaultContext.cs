@@ -1,12 +1,13 @@
 using System.Buffers.Binary;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Recovery;
 
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>The context of one fault injection. Its target and severity depend only on its draw.</summary>
 internal sealed class FaultContext(
-    SimWorld world, FaultInjector injector, FaultBudget budget, Decision decision, Draw draw)
+    World world, FaultInjector injector, FaultBudget budget, Decision decision, Draw draw)
 {
     private const int FloodBytes = 3 * sizeof(ulong);
     private static readonly Duration _queryInterval = Duration.Milliseconds(5);
@@ -16,7 +17,7 @@ internal sealed class FaultContext(
     // The decision that caused this injection; all consequences are attributed to it.
     private readonly int? _cause = world.Filter.Cause;
 
-    public SimWorld World { get; } = world;
+    public World World { get; } = world;
 
     public FaultBudget Budget { get; } = budget;
 
@@ -61,6 +62,9 @@ internal sealed class FaultContext(
     /// <summary>Finds the servers that are promoted or added again.</summary>
     public MemberChangeTracker MemberChanges => injector.MemberChanges;
 
+    /// <inheritdoc cref="FaultInjector.Recoveries"/>
+    public RecoveredIndexes Recoveries => injector.Recoveries;
+
     /// <inheritdoc cref="FaultInjector.AccessControlOf"/>
     public SimAccessControl? AccessControlOf(int server) => injector.AccessControlOf(server);
 
@@ -83,7 +87,7 @@ internal sealed class FaultContext(
     public Action NewEffectCounter() => World.CountOnce(Decision.Fault);
 
     /// <summary>Counts an effect immediately. If there are several injections, each one counts.</summary>
-    public void CountEffect() => World.Count(Decision.Fault);
+    public void CountEffect() => World.Faults.Increment(Decision.Fault);
 
     /// <summary>Restarts a server later, by default after <see cref="Span"/>.</summary>
     public void RestartLater(int server, Duration? span = null) => injector.RestartLater(server, span ?? Span, _cause);
@@ -226,10 +230,10 @@ internal sealed class FaultContext(
     public SimRequest? Send(int server, ServerRequest request) => World.IsUp(server) ? World.Call(server, request) : null;
 
     /// <summary>Runs a story in a separate world, whose violations fail this one, and counts that as the effect.</summary>
-    public void RunInOtherWorld(SimWorld other, string description, Action story)
+    public void RunInOtherWorld(World other, string description, Action story)
     {
-        other.Trace = World.Trace;
-        other.IsCancelled = World.IsCancelled;
+        other.Tracer.Trace = World.Trace;
+        other.Loop.IsCancelled = World.Loop.IsCancelled;
         World.Log($"in another world, {description}");
         try
         {

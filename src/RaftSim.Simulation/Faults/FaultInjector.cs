@@ -1,5 +1,6 @@
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Recovery;
 
 namespace RaftSim.Simulation.Faults;
 
@@ -7,7 +8,7 @@ namespace RaftSim.Simulation.Faults;
 /// Injects the faults of a plan into a world. The time, target, severity and duration of the n-th fault of a kind depend only on
 /// the seed, the kind and n. So leaving out one fault does not change the others.
 /// </summary>
-internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration duration)
+internal sealed class FaultInjector(World world, FaultPlan plan, Duration duration)
 {
     // How soon a kind that was requested by name is retried if it found no target.
     private static readonly Duration _retryInterval = Duration.Milliseconds(500);
@@ -53,6 +54,9 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     /// <summary>Finds the servers that are promoted or added again.</summary>
     public MemberChangeTracker MemberChanges { get; } = new(world);
 
+    /// <summary>Tracks the indexes that clients get after recoveries on copies of this world.</summary>
+    public RecoveredIndexes Recoveries { get; } = new(world);
+
     /// <summary>The latest responses, for replay; null if the world has no event-triggered faults.</summary>
     public ResponseReplayer? Responses { get; } =
         plan.KindsOf(world.Seed).Contains(FaultKind.Ambush) ? new ResponseReplayer(world) : null;
@@ -79,10 +83,12 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
 
     public void Begin()
     {
+        Subscribe(world.Listeners);
+        world.Processes.Supervisor = (server, downtime) => RestartLater(server, downtime);
         IReadOnlyList<FaultKind> kinds = plan.KindsOf(world.Seed);
         world.Network.Options = FaultRates.Degrade(world.Seed, kinds, world.Network.Options);
         _midpoint = world.Timeline.Now + (duration.Nanos / 2);
-        foreach (FaultKind kind in kinds.Where(FaultCatalogue.IsDiscrete))
+        foreach (FaultKind kind in kinds.Where(FaultKinds.IsDiscrete))
         {
             ScheduleNext(kind);
         }
@@ -132,7 +138,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     /// Injects the next fault of a kind. In a run with selected decisions only, <paramref name="slot"/> is the position of the
     /// decision.
     /// </summary>
-    public void Inject(int slot)
+    private void Inject(int slot)
     {
         if (_isQuiet || _isStopped)
         {
@@ -172,7 +178,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     // Returns whether a kind must wait because another kind, which was requested by name, has not been injected yet. That kind
     // may need a quiet moment, which the others would never leave it.
     private bool MustYield(FaultKind kind) => !plan.IsSwarm && world.Timeline.Now >= _midpoint && !MustInject(kind)
-        && plan.Kinds.Any(other => FaultCatalogue.IsDiscrete(other) && MustInject(other));
+        && plan.Kinds.Any(other => FaultKinds.IsDiscrete(other) && MustInject(other));
 
     private void Inject(Decision decision)
     {
@@ -203,7 +209,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     }
 
     /// <summary>Notifies the triggers that a server's state has changed, so that they may inject a fault.</summary>
-    public void Observe(in ServerObservation seen)
+    private void Observe(in ServerObservation seen)
     {
         foreach (IFaultTrigger trigger in _triggers)
         {
@@ -214,7 +220,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     }
 
     /// <summary>Passes a sent message to the components that may replay it.</summary>
-    public void Sent(int from, in Envelope envelope)
+    private void Sent(int from, in Envelope envelope)
     {
         Responses?.Record(from, envelope);
         foreach (IFaultTrigger trigger in _triggers)
@@ -224,7 +230,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     }
 
     /// <summary>Notifies the triggers that a server has started, so that they may inject a fault.</summary>
-    public void Started(int server)
+    private void Started(int server)
     {
         foreach (IFaultTrigger trigger in _triggers)
         {
@@ -233,7 +239,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     }
 
     /// <summary>Executes a scheduled action that is due.</summary>
-    public void RunScheduled(int slot)
+    private void RunScheduled(int slot)
     {
         ScheduledAction scheduled = _actions.Take(slot);
         bool isTooLate = _isStopped || (_isHealed && !scheduled.RunsWhenQuiet);
@@ -276,6 +282,25 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
                 world.Restart(server);
             }
         }
+    }
+
+    private void Subscribe(WorldListeners listeners)
+    {
+        listeners.OfServers.Observe += Observe;
+        listeners.OfServers.Sent += Sent;
+        listeners.OfClones.Sent += Sent;
+        listeners.Started += Started;
+        listeners.EventDue += (in due) =>
+        {
+            if (due.Kind == SimEventKind.Fault)
+            {
+                Inject(due.Slot);
+            }
+            else if (due.Kind == SimEventKind.FaultEnd)
+            {
+                RunScheduled(due.Slot);
+            }
+        };
     }
 
     private void EndAll()

@@ -16,16 +16,21 @@ internal static class ForeignClusterFaults
     public static FaultCatalogue.Entry[] All => [new(FaultKind.Strangers, 60, Inject)];
 
     /// <summary>Creates three servers that are each other's initial peers, and one whose only initial peer is itself.</summary>
-    public static SimWorld WorldOf(ulong seed, Func<ServerOptions, ServerOptions> foreign) => new(seed, Foreign + 1, new()
+    public static World WorldOf(ulong seed, Func<ServerOptions, ServerOptions> foreign)
     {
-        Profile = Profile.Unchecked,
-        Configure = (server, options) => server == Foreign
-            ? foreign(options with { Peers = [options.Peers[Foreign]] })
-            : options with { Peers = [.. options.Peers.Take(Foreign)] },
-    });
+        World world = new(seed, Foreign + 1, new()
+        {
+            HashesContents = false,
+            Configure = (server, options) => server == Foreign
+                ? foreign(options with { Peers = [options.Peers[Foreign]] })
+                : options with { Peers = [.. options.Peers.Take(Foreign)] },
+        });
+        world.Start();
+        return world;
+    }
 
     /// <summary>Requires that the three form a cluster, and that one of them rejects the foreign server.</summary>
-    public static void RequireRejection(SimWorld world, int target)
+    public static void RequireRejection(World world, int target)
     {
         Require(world.RunUntil(() => world.Status(target).Commit > LogIndex.Zero, _timeout), "three servers form no cluster");
         world.RunUntil(() => world.At(Foreign) is { Options.WaitToJoin: true } or { Status.Commit.Value: > 0 }, _timeout);
@@ -54,7 +59,7 @@ internal static class ForeignClusterFaults
 
         Prng random = fault.Draw.Stream();
         bool isOfOtherRegion = random.Chance(1, 2);
-        SimWorld other = WorldOf(
+        World other = WorldOf(
             random.NextUInt64(), options => isOfOtherRegion ? options with { Region = "other", WaitToJoin = true } : options);
         fault.RunInOtherWorld(
             other,

@@ -14,7 +14,7 @@ internal static class InstallationFaults
     /// <summary>Most or all servers boot without their volumes. With them, the same cluster must work again.</summary>
     public static void LoseVolumes(InstalledCluster cluster, Prng random)
     {
-        SimWorld world = cluster.World;
+        World world = cluster.World;
         cluster.Disturb(isCareless: random.Chance(1, 2));
         cluster.Form();
         ClusterId original = world.Node(0).Cluster;
@@ -33,7 +33,7 @@ internal static class InstallationFaults
     /// </summary>
     public static void RemoveAndReturn(InstalledCluster cluster, Prng random)
     {
-        SimWorld world = cluster.World;
+        World world = cluster.World;
         cluster.Form();
         int server = cluster.AnyServer();
         int member = (server + 1) % world.ServerCount;
@@ -74,7 +74,7 @@ internal static class InstallationFaults
 
     private static void BringBack(InstalledCluster cluster, int server, int member, Prng random)
     {
-        SimWorld world = cluster.World;
+        World world = cluster.World;
         cluster.Await(
             () => world.Node(server).OutsideError?.Reason == ReasonCode.Removed,
             $"server {server} does not learn of its removal");

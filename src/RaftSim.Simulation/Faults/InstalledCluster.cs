@@ -1,7 +1,6 @@
 using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
-using RaftSim.Simulation.Ending;
 
 namespace RaftSim.Simulation.Faults;
 
@@ -27,15 +26,16 @@ internal sealed class InstalledCluster
         FaultKind[] kinds = [FaultKind.Drop, FaultKind.Duplicate, FaultKind.Reorder, FaultKind.LateCopy];
         World = new(random.NextUInt64(), servers, new SimOptions
         {
-            Profile = Profile.Unchecked,
+            HashesContents = false,
             Network = kinds.Where(_ => random.Chance(1, 2))
                 .Aggregate(LinkOptions.Calm, static (network, kind) => FaultCatalogue.Degrade(network, kind, level: 1)),
             Configure = Configure,
-            CheckersOf = static world => [new FormedOnRequest(world), new InitWithdrawn(world), new RemovedStayOut(world)],
         });
+        new WorldCheckers(World.Listeners).Add(new FormedOnRequest(World), new InitWithdrawn(World), new RemovedStayOut(World));
+        World.Start();
     }
 
-    public SimWorld World { get; }
+    public World World { get; }
 
     /// <summary>The leader's configuration if it is committed; otherwise <see langword="null"/>.</summary>
     public Configuration? Committed =>
@@ -76,17 +76,17 @@ internal sealed class InstalledCluster
             World.Restart(server);
             if (World.ServerCount > 1 && _random.Chance(1, 4))
             {
-                World.Isolate(AnyServer());
+                World.Links.Isolate(AnyServer());
             }
             else if (_random.Chance(1, 2))
             {
-                World.Heal();
+                World.Links.Heal();
             }
 
             World.RunFor(_random.Between(Duration.Zero, _round * 3));
         }
 
-        World.Heal();
+        World.Links.Heal();
     }
 
     /// <summary>Restarts a server with an empty data directory. Returns the action that restarts it with the old one.</summary>
@@ -121,7 +121,7 @@ internal sealed class InstalledCluster
         {
             if (rounds == RoundsMax)
             {
-                World.Fail(Liveness.Name, $"{failure}: {Liveness.Describe(World)}");
+                World.Fail("liveness", $"{failure}: {World.DescribeServers()}");
             }
 
             action?.Invoke();
@@ -145,7 +145,7 @@ internal sealed class InstalledCluster
     // The same as RaftServerOptions.ToServerOptions derives from these settings.
     private ServerOptions Configure(int server, ServerOptions defaults)
     {
-        ServerOptions options = SwarmWorlds.WithShortTimeouts(defaults);
+        ServerOptions options = Processes.WithShortTimeouts(defaults);
         bool isInitial = server < _initialPeers;
         bool hasOtherPeers = isInitial && _initialPeers > 1;
         return options with

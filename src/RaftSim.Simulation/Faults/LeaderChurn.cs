@@ -47,7 +47,7 @@ internal sealed class LeaderChurn(FaultContext fault) : IFaultTrigger
         before?.Invoke();
     }
 
-    private static Duration RoundTripOf(SimWorld world) =>
+    private static Duration RoundTripOf(World world) =>
         ((world.Options.Network.DelayMin + world.Options.Network.DelayMean) * 2) + world.Options.Disk.SyncMax;
 
     // Draw keys for one isolation.

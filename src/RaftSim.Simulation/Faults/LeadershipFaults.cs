@@ -106,7 +106,7 @@ internal static class LeadershipFaults
     // to the leader, even after a restart. The leader is then isolated, and may still hold a lease that depends on them.
     private static void ProvokeElection(FaultContext fault, Draw draw, int leader)
     {
-        SimWorld world = fault.World;
+        World world = fault.World;
         Duration timeout = TimeoutOf(fault);
         Duration wait = timeout + draw.Between(LeaseRoundKey.Wait, Duration.Zero, timeout * 2);
         int challenger = Other(fault, draw, leader);
@@ -159,7 +159,7 @@ internal static class LeadershipFaults
     private static int Other(FaultContext fault, Draw draw, int server) =>
         (server + 1 + draw.Below(RoundKey.Other, fault.World.ServerCount - 1)) % fault.World.ServerCount;
 
-    private static int SlowestClock(SimWorld world)
+    private static int SlowestClock(World world)
     {
         int slowest = 0;
         for (int server = 1; server < world.ServerCount; server++)

@@ -27,7 +27,7 @@ internal static class LeaveFaults
     // Asks a server to leave. The server stops once it is removed; if it cannot leave, it keeps running.
     private static void Leave(FaultContext fault)
     {
-        SimWorld world = fault.World;
+        World world = fault.World;
         int server = fault.LeaderOrServer;
         if (!world.IsUp(server))
         {
@@ -51,7 +51,7 @@ internal static class LeaveFaults
 
     private static void ForceLeave(FaultContext fault)
     {
-        SimWorld world = fault.World;
+        World world = fault.World;
         int server = fault.Server;
         ServerId id = world.Status(server).Self;
         int target = Array.Find(fault.Shuffled(), other => other != server && world.IsUp(other));

@@ -25,7 +25,7 @@ internal static class NetworkFaults
 
     private static void Partition(FaultContext fault, int[] side)
     {
-        SimWorld world = fault.World;
+        World world = fault.World;
         if (world.ServerCount > 1)
         {
             int partition = world.Links.StartPartition(side, fault.OnEffect);
@@ -95,7 +95,7 @@ internal static class NetworkFaults
 
     // Returns an action that heals the links. It works only once, and not if a script has healed the whole network in the
     // meantime, because there may be new cuts after that.
-    private static Action Cut(SimWorld world, List<(int From, int To)> links, Action? onEffect)
+    private static Action Cut(World world, List<(int From, int To)> links, Action? onEffect)
     {
         Change(1, "cuts");
         int heals = world.Network.HealCount;
@@ -171,7 +171,7 @@ internal static class NetworkFaults
             return;
         }
 
-        SimWorld world = fault.World;
+        World world = fault.World;
         List<(int From, int To)> link = BothWays(fault);
         Duration period = fault.Draw.Between(SeverityKey.Severity, Duration.Milliseconds(20), Duration.Milliseconds(800));
         Action? heal = null;

@@ -138,7 +138,7 @@ internal static class OperatorFaults
 
     private static void Upgrade(FaultContext fault)
     {
-        SimWorld world = fault.World;
+        World world = fault.World;
         string version = $"1.{fault.Draw.Below(UpgradeKey.Minor, 20)}.{fault.Draw.Below(UpgradeKey.Patch, 10)}";
 
         // In half of the upgrades the first or second server reboots for so long that it is removed, and the

@@ -41,7 +41,7 @@ internal static class PolicyFaults
 
     private static void CutZone(FaultContext fault)
     {
-        SimWorld world = fault.World;
+        World world = fault.World;
         int[] zone = TargetZone(fault);
         if (zone.Length > 0 && zone.Length < world.ServerCount)
         {
@@ -61,7 +61,7 @@ internal static class PolicyFaults
     // Crashes the next voter that is up. The one after it follows only when this one is no longer a voter.
     private static void CrashNextVoter(FaultContext fault, ReadOnlySpan<int> order, int count)
     {
-        SimWorld world = fault.World;
+        World world = fault.World;
         for (int i = 0; i < order.Length && count > 0; i++)
         {
             int server = order[i];
@@ -79,7 +79,7 @@ internal static class PolicyFaults
         }
     }
 
-    private static bool HasLostVote(SimWorld world, ServerId id)
+    private static bool HasLostVote(World world, ServerId id)
     {
         if (world.Leader is not int leader)
         {
@@ -99,7 +99,7 @@ internal static class PolicyFaults
             return;
         }
 
-        SimWorld world = fault.World;
+        World world = fault.World;
         bool awaitsMigration = fault.Draw.PerMille(MidUpgradeKey.AwaitsMigration, 500) && !fault.MustInject;
         fault.When(() => IsUpgrading(world, awaitsMigration), _reactionMax, () =>
         {
@@ -118,7 +118,7 @@ internal static class PolicyFaults
         });
     }
 
-    private static bool IsUpgrading(SimWorld world, bool isMigrating) => world.Leader is int leader
+    private static bool IsUpgrading(World world, bool isMigrating) => world.Leader is int leader
         && world.Node(leader).AutopilotState?.Upgrade is { } upgrade
         && upgrade.Status switch
         {
@@ -130,7 +130,7 @@ internal static class PolicyFaults
     // Kills a server, and changes the settings when the server counts as failed and is about to be removed or demoted.
     private static void SettingsRace(FaultContext fault)
     {
-        SimWorld world = fault.World;
+        World world = fault.World;
         int victim = fault.Server == world.Leader && world.ServerCount > 1 ? fault.Other(fault.Server) : fault.Server;
         bool isAnyDown = Enumerable.Range(0, world.ServerCount).Any(server => world.IsPresent(server) && !world.IsUp(server));
         if (!fault.AllowsPolicyFaults || !world.IsUp(victim) || (isAnyDown && fault.MustInject))
@@ -173,7 +173,7 @@ internal static class PolicyFaults
     // counts as a separate zone, unless the fault was requested by name and still waits for a real one.
     private static int[] TargetZone(FaultContext fault)
     {
-        SimWorld world = fault.World;
+        World world = fault.World;
         string zone = world.Membership.ZoneTagOf(fault.LeaderOrServer);
         if (zone.Length == 0)
         {

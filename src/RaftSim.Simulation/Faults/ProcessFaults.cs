@@ -110,7 +110,7 @@ internal static class ProcessFaults
     private static void Pause(FaultContext fault)
     {
         int server = fault.LeaderOrServer;
-        fault.World.Pause(server, fault.Draw.Around(InjectionKey.Span, Duration.Seconds(1)));
+        fault.World.Processes.Pause(server, fault.Draw.Around(InjectionKey.Span, Duration.Seconds(1)));
     }
 
     // Pauses all servers. Their deadlines pass meanwhile, and they act on that at almost the same moment.

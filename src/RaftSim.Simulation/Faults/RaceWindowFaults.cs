@@ -20,7 +20,7 @@ internal sealed class RaceWindowFaults(FaultContext fault, int leader)
     private const int PreallocBytes = 1 << 20;
     private const int LargeCommandBytes = 32 << 10;
 
-    private readonly SimWorld _world = fault.World;
+    private readonly World _world = fault.World;
     private readonly ServerOptions _options = fault.World.At(leader).Options;
 
     public static FaultCatalogue.Entry[] All => [new(FaultKind.TightSpot, 25, Inject, PerMille: 500)];
@@ -147,8 +147,8 @@ internal sealed class RaceWindowFaults(FaultContext fault, int leader)
                 FillDisk(server, Timeout);
                 break;
             case 1:
-                _world.SlowDisk(server, 64);
-                fault.Impair([server], () => _world.SlowDisk(server, 1), Timeout * 2);
+                _world.Disks.SlowDisk(server, 64);
+                fault.Impair([server], () => _world.Disks.SlowDisk(server, 1), Timeout * 2);
                 fault.Later(Timeout / 2, () => fault.Send(sender, new TransferLeadershipRequest(null, null)));
                 break;
         }
@@ -167,8 +167,8 @@ internal sealed class RaceWindowFaults(FaultContext fault, int leader)
 
     private void FillDisk(int server, Duration span)
     {
-        _world.FillDisk(server, isFull: true);
-        fault.Impair([server], () => _world.FillDisk(server, isFull: false), span);
+        _world.Disks.FillDisk(server, isFull: true);
+        fault.Impair([server], () => _world.Disks.FillDisk(server, isFull: false), span);
     }
 
     // Some servers cannot send entries for a while. Heartbeats and votes arrive.

@@ -16,8 +16,7 @@ internal static class RecoveryFaults
     private static void Inject(FaultContext fault)
     {
         // The state of a user's state machine cannot be compared, nor its files be moved to another world.
-        if (fault.World.HasUserMachine || fault.World.Checkers.Checksums is { HasDivergence: true }
-            || fault.World.Committed.Value > EntriesMax)
+        if (fault.World.HasUserMachine || fault.World.HasDivergence || fault.World.Committed.Value > EntriesMax)
         {
             return;
         }
@@ -36,7 +35,7 @@ internal static class RecoveryFaults
     {
         int others = fault.Draw.Below(RecoveryKey.Others, fault.World.ServerCount);
         int[] survivors = [survivor, .. fault.Shuffled().Where(server => server != survivor).Take(others)];
-        if (new RecoveryRun(fault.World, fault.Draw.At(survivor)).TryRun(survivors))
+        if (new RecoveryRun(fault.World, fault.Recoveries, fault.Draw.At(survivor)).TryRun(survivors))
         {
             fault.CountEffect();
         }

@@ -1,5 +1,4 @@
 using RaftSim.Server;
-using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Faults;
 
@@ -7,13 +6,12 @@ namespace RaftSim.Simulation.Faults;
 /// The access control of one server's API, from its start to its stop. It sends the requests that <see cref="AclRecordCache{T}"/>
 /// decides on, as the HTTP layer does.
 /// </summary>
-internal sealed class SimAccessControl(SimWorld world, int server)
+internal sealed class SimAccessControl(World world, int server)
 {
     /// <summary>The name prefix of token and policy records.</summary>
     public const string Prefix = "acl/";
 
     private readonly int _incarnation = world.At(server).Incarnation;
-    private readonly TokenAuthChecker? _checker = world.Checkers.Find<TokenAuthChecker>();
 
     /// <summary>Whether the server still runs.</summary>
     public bool IsRunning => world.IsUp(server) && world.At(server).Incarnation == _incarnation;
@@ -24,10 +22,10 @@ internal sealed class SimAccessControl(SimWorld world, int server)
     /// <summary>Checks a token, and continues whatever the verdict is. The callback is not called if the server stops.</summary>
     public void Check(FaultContext fault, string token, bool isWrite, Action onDone)
     {
-        TokenAuthChecker.AuthCheck? check = _checker?.Begin(server);
+        TokenCheck check = TokenCheck.Begin(world, server);
         Update(fault, isStale: true, isDone =>
         {
-            check?.HasFailed |= !isDone;
+            check.HasFailed |= !isDone;
             if (Cache.IsSufficient(IsAllowed(), isWrite))
             {
                 Decide();
@@ -37,8 +35,8 @@ internal sealed class SimAccessControl(SimWorld world, int server)
             Send(fault, new GetAgentRequest(), null, reply =>
             {
                 AgentReply? agent = reply as AgentReply;
-                check?.HasFailed |= agent is null;
-                check?.HasNoOtherLeader = agent?.Status is { } status && (status.Leader.IsNone || status.Leader == status.Self);
+                check.HasFailed |= agent is null;
+                check.HasNoOtherLeader = agent?.Status is { } status && (status.Leader.IsNone || status.Leader == status.Self);
                 RunSteps(new(Cache.CatchUp(agent)));
             });
         });
@@ -64,14 +62,14 @@ internal sealed class SimAccessControl(SimWorld world, int server)
 
             void Next(bool isDone)
             {
-                check?.HasFailed |= !isDone;
+                check.HasFailed |= !isDone;
                 RunSteps(steps);
             }
         }
 
         void Decide()
         {
-            _checker?.CheckDecision(check!, Cache, IsAllowed() && !isWrite);
+            world.Listeners.TokenCheckEnded?.Invoke(check, Cache, IsAllowed() && !isWrite);
             onDone();
         }
     }
@@ -101,7 +99,7 @@ internal sealed class SimAccessControl(SimWorld world, int server)
     {
         if (IsRunning)
         {
-            fault.Send(server, request, Continue, timeout ?? SimWorld.DurationMax);
+            fault.Send(server, request, Continue, timeout ?? Rule.LengthMax);
         }
 
         void Continue(ServerReply? reply)

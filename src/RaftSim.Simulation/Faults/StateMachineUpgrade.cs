@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Faults;
 /// Simulates operators who install <see cref="SimOptions.UpgradedStateMachine"/> on one server after another, in the first half
 /// of a run. In half of all worlds, one server is rolled back to the old version for a while. This is not a fault.
 /// </summary>
-internal sealed class StateMachineUpgrade(SimWorld world, FaultInjector injector, Duration duration)
+internal sealed class StateMachineUpgrade(World world, FaultInjector injector, Duration duration)
 {
     private static readonly Duration _downtime = Duration.Milliseconds(200);
 

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Faults;
 /// with the longer peer list and starts the new ones, often some of them late. In half of all worlds it also retires the old
 /// ones, one by one, when autopilot reports that they may be removed. This is part of a world's setup, not a fault.
 /// </summary>
-internal sealed class UpgradeMigrationDriver(SimWorld world, FaultInjector injector, Duration duration)
+internal sealed class UpgradeMigrationDriver(World world, FaultInjector injector, Duration duration)
 {
     private const int LateMax = 2;
 

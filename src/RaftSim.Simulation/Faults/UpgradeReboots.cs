@@ -9,7 +9,7 @@ namespace RaftSim.Simulation.Faults;
 /// promotions and its demotions, and after it, when the older servers must be promoted again. Each reboot is long enough for a
 /// removal.
 /// </summary>
-internal sealed class UpgradeReboots(SimWorld world, FaultInjector injector, Draw draw)
+internal sealed class UpgradeReboots(World world, FaultInjector injector, Draw draw)
 {
     private static readonly Duration _pollInterval = Duration.Milliseconds(100);
 

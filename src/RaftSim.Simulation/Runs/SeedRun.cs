@@ -1,13 +1,15 @@
+using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Ending;
 using RaftSim.Simulation.Faults;
 using RaftSim.Simulation.Scenarios;
+using RaftSim.Simulation.States;
 using RaftSim.Simulation.Timing;
 
 namespace RaftSim.Simulation;
 
 /// <summary>The phases of a simulation run for one seed; see <see cref="Run"/> for their order.</summary>
-internal sealed class SeedRun(SimWorld world)
+internal sealed class SeedRun
 {
     public const string LostDisks = "more disks were lost than the cluster can tolerate";
 
@@ -15,18 +17,50 @@ internal sealed class SeedRun(SimWorld world)
 
     private static readonly Duration _catchUpMax = Duration.Seconds(5);
 
+    private readonly SimWorld _facade;
+    private readonly World _world;
     private Liveness? _liveness;
     private LivenessUnderFaults? _duringFaults;
 
-    public FaultPlan Plan { get; private set; } = FaultPlan.None;
+    // The same checker, until the faults end.
+    private LivenessUnderFaults? _underFaults;
+    private bool _isRecoverable = true;
+    private FaultKind[] _missingFaults = [];
 
-    public Workload Workload { get; private set; } = world.Options.Workload ?? new();
+    /// <summary>Prepares the run of a world that has not started.</summary>
+    public SeedRun(SimWorld facade)
+    {
+        _facade = facade;
+        _world = facade.Parts;
+        Checkers = new(_world.Listeners);
+        Times = new(_world, this);
+        Driver = new(_world, this, facade);
+        Story = new(_world, this);
+        Checkers.Add(Times);
+        _world.Listeners.EventDue += Driver.HandleDue;
+        _world.Listeners.RequestSent += sent => Story.Workload?.RecordRequest(sent);
+        _world.Listeners.DiskWiped += Story.RecordLostDisk;
+    }
 
-    public IReadOnlyList<Requirement> Requirements { get; private set; } = [];
+    public WorldCheckers Checkers { get; }
+
+    public RunTimesRecorder Times { get; }
+
+    public SkippedChecks Skipped { get; } = new();
+
+    public FaultPlan Plan { get; set; } = FaultPlan.None;
+
+    public Workload Workload => _world.Workload;
+
+    public IReadOnlyList<Requirement> Requirements { get; set; } = [];
 
     public Duration Length { get; private set; } = Duration.Seconds(60);
 
-    public Duration? PlannedLength { get; private set; }
+    /// <inheritdoc cref="SimWorld.WithPlanned"/>
+    public Duration? PlannedLength { get; set; }
+
+    /// <summary>How the world was drawn; <see langword="null"/> if it was constructed directly.</summary>
+    public SwarmOrigin? Origin { get; set; }
 
     /// <summary>The adapter through which a scenario drives this world; null if there is no scenario.</summary>
     public WorldBackend? Backend { get; private set; }
@@ -35,57 +69,54 @@ internal sealed class SeedRun(SimWorld world)
     public FaultInjector? Injector { get; private set; }
 
     /// <summary>Generates the client workload, once a story or the run has started it.</summary>
-    public WorkloadDriver Driver { get; } = new(world);
+    public WorkloadDriver Driver { get; }
 
-    public StoryChecks Story { get; } = new(world);
-
-    /// <summary>Checks liveness until the faults end.</summary>
-    public LivenessUnderFaults? UnderFaults { get; private set; }
-
-    /// <summary>Whether enough disks were intact at the end of the faults.</summary>
-    public bool IsRecoverable { get; private set; } = true;
-
-    public RecoveryDelays Delays { get; } = new(world);
-
-    /// <inheritdoc cref="SimulationResult.Unchecked"/>
-    public IReadOnlyList<string> Unchecked { get; private set; } = [];
-
-    /// <inheritdoc cref="SimulationResult.NeverStruck"/>
-    public IReadOnlyList<FaultKind> NeverStruck { get; private set; } = [];
+    public StoryChecks Story { get; }
 
     /// <summary>The kinds of faults that can be injected in this world.</summary>
-    public IReadOnlyList<FaultKind> RequestedKinds => world.Membership.IsHeterogeneous || !Plan.IsSwarm
-        ? Plan.KindsOf(world.Seed)
-        : [.. Plan.KindsOf(world.Seed).Where(kind => !FaultPlan.IsPolicyFault(kind))];
+    public IReadOnlyList<FaultKind> RequestedKinds => _world.Membership.IsHeterogeneous || !Plan.IsSwarm
+        ? Plan.KindsOf(_world.Seed)
+        : [.. Plan.KindsOf(_world.Seed).Where(kind => !FaultPlan.IsPolicyFault(kind))];
 
-    /// <inheritdoc cref="SimWorld.WithFaults"/>
-    public SimWorld WithFaults(FaultPlan plan)
+    /// <summary>Returns all passive checkers, and the checks with which a run may end.</summary>
+    public IChecker[] AllCheckers() =>
+    [
+        .. new BuiltInCheckers(_world).All(),
+        new FinalChecksumCheck(_world), new CorruptionCheck(_world), new FaultFreeRequestCheck(_world, Skipped),
+    ];
+
+    /// <summary>Returns the check that the cluster recovers once its faults have ended.</summary>
+    public Liveness NewLiveness() => new(_world, Skipped, Checkers.Find<AutopilotModel>());
+
+    /// <summary>Adds what the run and its checkers know to the world's result.</summary>
+    public SimulationResult Complete(SimulationResult result)
     {
-        ArgumentNullException.ThrowIfNull(plan);
-        Plan = plan;
-        return world;
+        WorldDescription description = new(_world, this);
+        return result with
+        {
+            Elections = Checkers.Find<ElectionSafety>()?.TermsLed ?? 0,
+            Times = Times.Current(),
+            IsRecoverable = _isRecoverable,
+            Unchecked = Skipped.All,
+            MissingFaults = _missingFaults,
+            Asked = RequestedKinds,
+            Traits = description.DescribeTraits(),
+            Reached = Checkers.Find<StateCoverage>()?.Reached ?? default,
+            Judged = Coverage(),
+            ReplayCommand = description.ReplayCommand,
+        };
     }
 
     /// <inheritdoc cref="SimWorld.WithWorkload"/>
-    public SimWorld WithWorkload(Workload workload)
+    public void SetWorkload(Workload workload)
     {
         ArgumentNullException.ThrowIfNull(workload);
         workload.Validate();
-        Workload = workload;
+        _world.Workload = workload;
         if (Driver is { IsRunning: true, IsForStory: true })
         {
             Driver.Begin(isForStory: true);
         }
-
-        return world;
-    }
-
-    /// <inheritdoc cref="SimWorld.WithRequirements"/>
-    public SimWorld WithRequirements(params IEnumerable<Requirement> requirements)
-    {
-        ArgumentNullException.ThrowIfNull(requirements);
-        Requirements = [.. requirements];
-        return world;
     }
 
     /// <inheritdoc cref="SimWorld.Run"/>
@@ -94,7 +125,7 @@ internal sealed class SeedRun(SimWorld world)
         Rule.RequireLength(duration, nameof(duration));
         if (Injector is not null)
         {
-            throw new InvalidOperationException("Run can be called only once on a world");
+            throw new InvalidOperationException("Run can be called only once on a _world");
         }
 
         try
@@ -102,9 +133,8 @@ internal sealed class SeedRun(SimWorld world)
             Begin(duration);
             RunWithFaults();
             Settle();
-            IsRecoverable = Injector!.IsRecoverable();
-            bool recovers = CanCheck("recovery", IsRecoverable ? null : LostDisks)
-                && world.Checkers.Checksums is not { HasDivergence: true };
+            _isRecoverable = Injector!.IsRecoverable();
+            bool recovers = Skipped.CanCheck("recovery", _isRecoverable ? null : LostDisks) && !_world.HasDivergence;
             if (recovers)
             {
                 RequireRecovery();
@@ -113,16 +143,17 @@ internal sealed class SeedRun(SimWorld world)
             CompareResults();
 
             // The remaining checks stop servers, which must not count as a requested fault.
-            NeverStruck = FindMissingFaults();
-            if (recovers && world.Has(Profile.Swarm) && !world.HasUserMachine
-                && CanCheck("stops and services without faults", Delays.AdmissionObstacle ?? Delays.HealthReportObstacle))
+            _missingFaults = FindMissingFaults();
+            string? obstacle = _world.Delays.AdmissionObstacle ?? _world.Delays.HealthReportObstacle;
+            if (recovers && _world.Options.EndsWithFaultFreeChecks && !_world.HasUserMachine
+                && Skipped.CanCheck("stops and services without faults", obstacle))
             {
                 RunFaultFreeChecks();
             }
 
-            if (NeverStruck.Count > 0)
+            if (_missingFaults.Length > 0)
             {
-                world.Fail(MissingFaults.Name, MissingFaults.Describe(NeverStruck, world));
+                _world.Fail(MissingFaults.Name, MissingFaults.Describe(_missingFaults, _facade));
             }
         }
         catch (SimulationFailedException)
@@ -130,46 +161,7 @@ internal sealed class SeedRun(SimWorld world)
             // The result contains the violation.
         }
 
-        return world.Result;
-    }
-
-    /// <summary>Returns whether a check of liveness has no obstacle. Otherwise the result will name both.</summary>
-    public bool CanCheck(string subject, string? obstacle)
-    {
-        if (obstacle is not null)
-        {
-            Unchecked = [.. Unchecked, $"{subject}, because {obstacle}"];
-        }
-
-        return obstacle is null;
-    }
-
-    /// <summary>Returns per-checker coverage: whether each checker had anything to check.</summary>
-    public SortedDictionary<string, bool> Coverage()
-    {
-        SortedDictionary<string, bool> coverage = new(StringComparer.Ordinal)
-        {
-            ["liveness"] = _liveness is not null,
-            ["upgrade-ends"] = _liveness is { HasCheckedUpgrade: true },
-            [FalseAlarmCheck.Name] = _liveness is { HasCheckedAlarms: true },
-            ["one-voter-per-zone"] = _liveness is { HasCheckedZones: true },
-            ["liveness-under-faults"] = _duringFaults is { HasChecked: true },
-            ["all-follow"] = _duringFaults is { HasCheckedFollowers: true },
-            ["leaders-stay"] = _duringFaults is { HasCheckedLeaders: true },
-            ["same-state"] = world.Observer.HasComparedStates,
-            [SessionExpiry.Name] = world.Clients.HasUsedSession,
-        };
-        if (world.Checkers.Results is { } results && world.Commands.HasCustomCommands)
-        {
-            coverage[ResultDeterminism.Name] = results.HasChecked;
-        }
-
-        foreach (IChecker checker in world.Checkers.All.Where(static checker => checker.HasJudged is not null))
-        {
-            coverage[checker.Name] = checker.HasJudged is true || coverage.GetValueOrDefault(checker.Name);
-        }
-
-        return coverage;
+        return _world.Result;
     }
 
     /// <inheritdoc cref="SimWorld.Settle"/>
@@ -181,35 +173,27 @@ internal sealed class SeedRun(SimWorld world)
             Driver.Stop();
         }
 
-        world.Checkers.Jobs?.StopCommands();
-        world.Clones.StopClones();
-        world.Record?.RecordSettled();
-        world.Network.Options = LinkOptions.Calm;
-        world.Network.Rule = null;
-        world.Heal();
-        world.Versions.FinishUpgrade();
+        _world.Jobs?.StopCommands();
+        _world.Clones.StopClones();
+        _world.Record?.RecordSettled();
+        _world.Network.Options = LinkOptions.Calm;
+        _world.Network.Rule = null;
+        _world.Links.Heal();
+        _world.Versions.FinishUpgrade();
         if (Injector is not null)
         {
-            world.Membership.FinishPendingJoins();
+            _world.Membership.FinishPendingJoins();
         }
 
-        foreach (SimServer server in world.Servers)
+        foreach (SimServer server in _world.Servers)
         {
-            world.Disks.Heal(server);
-            world.Processes.Unpause(server);
+            _world.Disks.Heal(server);
+            _world.Processes.Unpause(server);
 
             // It may still be about to stop or to leave, and nothing else would start it again.
             server.RestartsAfterStop = server.IsUp;
-            world.Restart(server.Number);
+            _world.Restart(server.Number);
         }
-    }
-
-    /// <inheritdoc cref="SimWorld.WithPlanned"/>
-    public SimWorld WithPlanned(Duration length)
-    {
-        Rule.RequireLength(length, nameof(length));
-        PlannedLength = length;
-        return world;
     }
 
     /// <summary>Calls <see cref="Run"/> and then closes the state machines.</summary>
@@ -221,15 +205,20 @@ internal sealed class SeedRun(SimWorld world)
         }
         finally
         {
-            world.CloseStateMachines();
+            _world.StateDirectories.CloseStateMachines();
         }
     }
 
     /// <summary>Applies everything in a scenario except the world's topology and setup.</summary>
     public SimWorld WithScenario(SimScenario scenario)
     {
-        Backend = new WorldBackend(world, scenario);
-        return world;
+        Backend = new WorldBackend(_facade, scenario);
+        _world.Listeners.Logged += raised => Backend.Recorder?.OnLog(raised);
+        _world.Listeners.OfServers.Raised += ReportEvent;
+        _world.Listeners.OfClones.Raised += ReportEvent;
+        return _facade;
+
+        void ReportEvent(int server, in ServerEvent raised) => Backend.Recorder?.OnEvent(raised);
     }
 
     /// <summary>The same as <see cref="Run"/> up to the end of the faults. The cluster need not recover.</summary>
@@ -240,17 +229,17 @@ internal sealed class SeedRun(SimWorld world)
         try
         {
             Begin(duration);
-            Duration end = world.Now + duration;
+            Duration end = _world.Now + duration;
             shortcut?.Invoke();
-            world.RunFor(end - world.Now);
-            world.Checkers.Times.End();
+            _world.RunFor(end - _world.Now);
+            Times.End();
         }
         catch (SimulationFailedException)
         {
             // The result contains the violation.
         }
 
-        return world.Result;
+        return _world.Result;
     }
 
     /// <summary>Schedules an action of a scenario.</summary>
@@ -262,12 +251,28 @@ internal sealed class SeedRun(SimWorld world)
         foreach (Requirement requirement in Requirements)
         {
             // A run with only some of its decisions may have nothing to measure. That alone is not a failure.
-            bool shouldCheck = !world.Filter.IsFiltering || requirement.HasSamples(times);
+            bool shouldCheck = !_world.Filter.IsFiltering || requirement.HasSamples(times);
             if (shouldCheck && requirement.Breach(times) is { } violation)
             {
-                world.Fail("required", violation);
+                _world.Fail("required", violation);
             }
         }
+    }
+
+    // Returns for each checker whether it had anything to check.
+    private SortedDictionary<string, bool> Coverage()
+    {
+        SortedDictionary<string, bool> coverage = Checkers.Coverage();
+        Add("liveness", _liveness is not null);
+        Add("upgrade-ends", _liveness is { HasCheckedUpgrade: true });
+        Add(FalseAlarmCheck.Name, _liveness is { HasCheckedAlarms: true });
+        Add("one-voter-per-zone", _liveness is { HasCheckedZones: true });
+        Add("liveness-under-faults", _duringFaults is { HasChecked: true });
+        Add("all-follow", _duringFaults is { HasCheckedFollowers: true });
+        Add("leaders-stay", _duringFaults is { HasCheckedLeaders: true });
+        return coverage;
+
+        void Add(string name, bool hasChecked) => coverage[name] = hasChecked || coverage.GetValueOrDefault(name);
     }
 
     // Starts fault injection and the workload.
@@ -280,102 +285,114 @@ internal sealed class SeedRun(SimWorld world)
 
         Length = duration;
         Duration planned = PlannedLength ?? duration;
-        Injector = new FaultInjector(world, Plan, planned);
+        WatchProgress();
+        Injector = new FaultInjector(_world, Plan, planned);
         Injector.Begin();
         if (Backend?.Scenario.Cluster.Added is null or 0)
         {
-            new UpgradeMigrationDriver(world, Injector, planned).Begin();
+            new UpgradeMigrationDriver(_world, Injector, planned).Begin();
         }
 
-        new StateMachineUpgrade(world, Injector, planned).Begin();
+        new StateMachineUpgrade(_world, Injector, planned).Begin();
         Driver.Begin(isForStory: false);
         Backend?.Script.Begin(duration);
+    }
+
+    // The checker must see each step before the injector, which may react to it with a fault.
+    private void WatchProgress()
+    {
+        _world.Listeners.TimeAdvanced += now => _underFaults?.Poll(now);
+        _world.Listeners.OfServers.Observe += (in observation) => _underFaults?.Observe(observation);
     }
 
     private void RunWithFaults()
     {
         // A fatal command stops a cluster until all of its servers are back.
-        bool expectsProgress = Workload.HasSteadyWrites && world.Filter.HasEveryRequest
-            && (world.Options.FatalCommand is null || !world.Commands.HasCustomCommands) && world.Options.ThrowsPerMille == 0;
-        bool isChecked = expectsProgress && world.Has(Profile.Checked)
-            && CanCheck("progress under faults", Delays.ElectionObstacle);
-        _duringFaults = isChecked ? new LivenessUnderFaults(world) : null;
-        UnderFaults = _duringFaults;
-        world.RunFor(Length);
-        world.Checkers.Times.End();
+        bool expectsProgress = Workload.HasSteadyWrites && _world.Filter.HasEveryRequest
+            && (_world.Options.FatalCommand is null || !_world.Commands.HasCustomCommands) && _world.Options.ThrowsPerMille == 0;
+        bool isChecked = expectsProgress && _world.Options.ChecksClusterLiveness
+            && Skipped.CanCheck("progress under faults", _world.Delays.ElectionObstacle);
+        _duringFaults = isChecked ? new LivenessUnderFaults(_world) : null;
+        _underFaults = _duringFaults;
+        _world.RunFor(Length);
+        Times.End();
         if (QuietPeriod() is { Nanos: > 0 } quiet)
         {
             Injector!.BeginQuietPeriod();
             Driver.ReduceLoad();
-            world.RunUntil(() => UnderFaults is null or { HasCheckedAll: true }, quiet);
+            _world.RunUntil(() => _underFaults is null or { HasCheckedAll: true }, quiet);
         }
 
-        UnderFaults = null;
+        _underFaults = null;
     }
 
     // The cluster must recover, and all of its features must work again.
     private void RequireRecovery()
     {
-        world.ThrowingCommands.RemoveLostMembers();
-        _liveness = new Liveness(world);
+        _world.ThrowingCommands.RemoveLostMembers();
+        _liveness = NewLiveness();
         _liveness.Check();
-        WakeUpCheck.Require(world);
-        world.Checkers.Jobs?.RequireRunning();
-        Driver.Finish();
-        if (!world.HasUserMachine && _liveness.HasAllServers)
+        WakeUpCheck.Require(_world);
+        if (_world.Jobs is { } jobs)
         {
-            new OperatorRequestCheck(world).Require();
+            LeaderJobCheck.Require(_world, jobs);
         }
 
-        if (world.Has(Profile.Swarm))
+        Driver.Finish();
+        if (!_world.HasUserMachine && _liveness.HasAllServers)
         {
-            world.Checkers.Find<CorruptionCheck>()!.Run();
+            new OperatorRequestCheck(_world).Require();
+        }
+
+        if (_world.Options.EndsWithFaultFreeChecks)
+        {
+            Checkers.Find<CorruptionCheck>()!.Run();
         }
     }
 
     private void CompareResults()
     {
-        world.RequireLogs();
+        _world.Observer.RequireLogs();
         RequireSameResults();
-        if (IsRecoverable)
+        if (_isRecoverable)
         {
-            world.Checkers.Find<FinalChecksumCheck>()?.Run();
+            Checkers.Find<FinalChecksumCheck>()?.Run();
         }
 
-        RequireLatencies(world.Checkers.Times.Times);
+        RequireLatencies(Times.Times);
     }
 
     // No faults are active now, so any late or wrong outcome is a violation. These steps stop servers, and the last one leaves
     // the cluster unhealthy. A world has only the checks for the services that it has drawn.
     private void RunFaultFreeChecks()
     {
-        world.Checkers.Find<FaultFreeRequestCheck>()!.Check();
-        world.Checkers.Find<AlarmCheck>()?.Run();
-        world.Checkers.Find<EventBufferCheck>()?.Run();
-        world.Checkers.Find<SkipCheck>()?.Run();
-        world.Checkers.Find<DivergenceCheck>()?.Run();
+        Checkers.Find<FaultFreeRequestCheck>()!.Check();
+        Checkers.Find<AlarmCheck>()?.Run();
+        Checkers.Find<EventBufferCheck>()?.Run();
+        Checkers.Find<SkipCheck>()?.Run();
+        Checkers.Find<DivergenceCheck>()?.Run();
     }
 
     // A period without new faults, because faults seldom leave a majority undisturbed for as long as the liveness-under-faults
     // checkers need. The 12 s allow for an election, and for an upgrade to transfer leadership.
     private Duration QuietPeriod() =>
-        Plan.IsSwarm && SwarmWorlds.DrawOf(world.Seed).PerMille(SwarmKey.HasQuietPeriod, QuietPeriodPerMille)
-            ? (world.Servers[0].Options.ElectionTimeout * LivenessUnderFaults.ElectionTimeouts) + Duration.Seconds(12)
+        Plan.IsSwarm && SwarmWorlds.DrawOf(_world.Seed).PerMille(SwarmKey.HasQuietPeriod, QuietPeriodPerMille)
+            ? (_world.Servers[0].Options.ElectionTimeout * RecoveryDelays.ElectionTimeouts) + Duration.Seconds(12)
             : Duration.Zero;
 
     // A fault that was requested by name but never injected would make the run pass vacuously.
-    private FaultKind[] FindMissingFaults() => Plan.IsSwarm || world.Filter.IsFiltering || world.Options.IsInCampaign
+    private FaultKind[] FindMissingFaults() => Plan.IsSwarm || _world.Filter.IsFiltering || _world.Options.IsInCampaign
         ? []
-        : [.. Plan.Kinds.Where(kind => world.Faults[kind] == 0)];
+        : [.. Plan.Kinds.Where(kind => _world.Faults[kind] == 0)];
 
     // Servers are compared when they have applied everything. One that takes too long to catch up is excluded.
     private void RequireSameResults()
     {
-        if (world.Checkers.Results is not null && world.Commands.HasCustomCommands)
+        if (Checkers.Find<ReplicaComparison>() is { } replicas && _world.Commands.HasCustomCommands)
         {
-            bool IsBehind(SimServer server) => server.Apply is { } stage && stage.LastApplied < world.Checkers.Results!.Last;
-            world.RunUntil(() => !Array.Exists(world.Servers, IsBehind), _catchUpMax);
-            world.RunChecked(world.Commands.CompareReplicas);
+            bool IsBehind(SimServer server) => server.Apply is { } stage && stage.LastApplied < replicas.Results.Last;
+            _world.RunUntil(() => !Array.Exists(_world.Servers, IsBehind), _catchUpMax);
+            _world.RunChecked(replicas.CompareAtEnd);
         }
     }
 }

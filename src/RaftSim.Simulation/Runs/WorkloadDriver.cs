@@ -4,7 +4,10 @@ using RaftSim.Server;
 namespace RaftSim.Simulation;
 
 /// <summary>Generates a world's requests. The n-th depends only on the seed and n, which continues after a stop.</summary>
-internal sealed class WorkloadDriver(SimWorld world)
+/// <param name="world">The world.</param>
+/// <param name="run">The run that the workload belongs to.</param>
+/// <param name="facade">The same world, as the user's clients get it.</param>
+internal sealed class WorkloadDriver(World world, SeedRun run, SimWorld facade)
 {
     // Enough for checkers that need some writes, and cheap to simulate.
     private static readonly Duration _lowLoadGap = Duration.Milliseconds(160);
@@ -32,7 +35,7 @@ internal sealed class WorkloadDriver(SimWorld world)
     private ulong _count;
     private bool _isLowLoad;
 
-    public bool IsRunning { get; private set; }
+    public bool IsRunning { get => world.Clients.IsWorkloadRunning; private set => world.Clients.IsWorkloadRunning = value; }
 
     /// <summary>Whether a story started the workload last, rather than <see cref="SimWorld.Run"/>.</summary>
     public bool IsForStory { get; private set; }
@@ -42,9 +45,6 @@ internal sealed class WorkloadDriver(SimWorld world)
     /// <summary>Whether any workload's custom clients have implemented <see cref="ISimCaller.Finish"/>.</summary>
     public bool HasFinish { get; private set; }
 
-    /// <summary>Whether <see cref="ISimCaller.Act"/> is running.</summary>
-    public bool IsInCustomClient { get; private set; }
-
     private bool IsBetweenPeaks => _workload.HasLoadPeaks && _count % RequestsPerLoadCycle >= RequestsPerLoadPeak;
 
     private Duration Gap => (_isLowLoad || IsBetweenPeaks) && _workload.Gap < _lowLoadGap ? _lowLoadGap : _workload.Gap;
@@ -52,7 +52,7 @@ internal sealed class WorkloadDriver(SimWorld world)
     public void StartForStory()
     {
         // A run ends the measurement of times, and its last checks may leave a server's state diverged.
-        if (world.Runner.Injector is not null)
+        if (run.Injector is not null)
         {
             throw new InvalidOperationException("StartWorkload must be called before Run");
         }
@@ -73,26 +73,27 @@ internal sealed class WorkloadDriver(SimWorld world)
     /// <summary>Starts the world's current workload, in place of one that is running.</summary>
     public void Begin(bool isForStory)
     {
-        _workload = world.Runner.Workload;
+        _workload = world.Workload;
         _bursts = new(world.Seed, _workload.HasBursts);
         IsForStory = isForStory;
         HasRunForStory |= isForStory;
         IsRunning = true;
         if (isForStory)
         {
-            world.Runner.Story.RecordWorkload(new(world, number => Payload(_draw.At(number), number)));
+            run.Story.RecordWorkload(new(world, number => Payload(_draw.At(number), number)));
         }
 
-        world.Checkers.Times.UpdateWait();
+        run.Times.UpdateWait();
         while (_clients.Count < _workload.SessionClients)
         {
             _clients.Add(new SessionClient(world));
         }
 
         // Custom clients keep what they remember.
-        if (_clientFactory != world.Commands.ClientFactory)
+        Func<ISimCaller>? factory = world.Commands.CustomWorkload?.Caller;
+        if (_clientFactory != factory)
         {
-            _clientFactory = world.Commands.ClientFactory;
+            _clientFactory = factory;
             world.Commands.RunClientCode(() => _customClient = _clientFactory?.Invoke());
             HasFinish |= isForStory && _customClient is not null
                 && new Action<SimWorld>(_customClient.Finish).Method.DeclaringType != typeof(ISimCaller);
@@ -110,17 +111,23 @@ internal sealed class WorkloadDriver(SimWorld world)
     public void Stop()
     {
         IsRunning = false;
-        world.Checkers.Times.UpdateWait();
+        run.Times.UpdateWait();
         _clients.ForEach(static client => client.Abandon());
     }
 
-    /// <summary>Returns whether a scheduled request is still wanted. A later start schedules another in its place.</summary>
-    public bool IsDue(int slot) => IsRunning && _workload.Gap > Duration.Zero && slot == unchecked((int)_count);
-
     /// <summary>Runs the post-fault checks of the custom clients.</summary>
-    public void Finish() => world.Commands.RunClientCode(() => _customClient?.Finish(world));
+    public void Finish() => world.Commands.RunClientCode(() => _customClient?.Finish(facade));
 
-    public void Next()
+    /// <summary>Sends a scheduled request if it is still wanted. A later start schedules another in its place.</summary>
+    public void HandleDue(in SimEvent due)
+    {
+        if (due.Kind == SimEventKind.Workload && IsRunning && _workload.Gap > Duration.Zero && due.Slot == unchecked((int)_count))
+        {
+            SimClients.Guard(Next);
+        }
+    }
+
+    private void Next()
     {
         Draw draw = _draw.At(_count);
         Draw kind = _bursts.KindOf(_count) ?? draw;
@@ -128,8 +135,8 @@ internal sealed class WorkloadDriver(SimWorld world)
         bool isRead = kind.PerMille(WorkloadKey.IsRead, _workload.ReadsPerMille);
         bool hasSession = kind.PerMille(WorkloadKey.HasSession, _workload.SessionsPerMille);
         ISimCaller? custom = draw.PerMille(WorkloadKey.IsCustomClient, 500) ? _customClient : null;
-        world.Runner.Story.Workload?.RecordStep(isCustom: custom is not null, isWrite: hasSession || !isRead);
-        if (world.Runner.Backend?.Recorder is { } recorder && !isRead)
+        run.Story.Workload?.RecordStep(isCustom: custom is not null, isWrite: hasSession || !isRead);
+        if (run.Backend?.Recorder is { } recorder && !isRead)
         {
             recorder.OnWriteSent(chosen);
         }
@@ -154,7 +161,7 @@ internal sealed class WorkloadDriver(SimWorld world)
                 Call(server, isRead ? CreateRead(kind) : new ProposeRequest(Payload(draw, _count)), draw);
             }
 
-            if (world.Checkers.Watches is { HasEvents: true } && world.IsUp(server))
+            if (world.HasPublishedEvents && world.IsUp(server))
             {
                 _watchers[draw.Below(WorkloadKey.Watcher, _watchers.Length)].Act(draw.At(WatcherPart), server);
             }
@@ -189,9 +196,9 @@ internal sealed class WorkloadDriver(SimWorld world)
 
     private void RunCustomClient(ISimCaller custom, int server, Draw draw)
     {
-        IsInCustomClient = true;
-        world.Commands.RunClientCode(() => custom.Act(world, server, new Prng(draw.At(CustomClientPart).Key)));
-        IsInCustomClient = false;
+        world.Calls.Sender = RequestSender.CustomClient;
+        world.Commands.RunClientCode(() => custom.Act(facade, server, new Prng(draw.At(CustomClientPart).Key)));
+        world.Calls.Sender = RequestSender.Other;
     }
 
     private void Schedule()

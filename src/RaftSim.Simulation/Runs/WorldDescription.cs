@@ -7,22 +7,22 @@ using RaftSim.Simulation.Faults;
 namespace RaftSim.Simulation;
 
 /// <summary>Describes the configuration of a world, and how to replay it.</summary>
-internal sealed class WorldDescription(SimWorld world)
+internal sealed class WorldDescription(World world, SeedRun run)
 {
     // The command line creates worlds from the seed alone and does not interfere with them, so it cannot replay any other world.
-    public string ReplayCommand => world.Runner.Injector is not null && IsReplayable ? DescribeCommand() : DescribeProgram();
+    public string ReplayCommand => run.Injector is not null && IsReplayable ? DescribeCommand() : DescribeProgram();
 
     // Whether the seed alone determines the run, with nothing filtered, added or adjusted.
     private bool IsReplayable => IsAsDrawn && !world.Filter.IsFiltering && !HasSteps && HasPlannedLength;
 
-    private bool IsAsDrawn => world.Origin is { DisabledTraits: SwarmTraits.None, IsAdjusted: false } drawn
-        && ReferenceEquals(world.Runner.Workload, drawn.Workload) && ReferenceEquals(world.Runner.Plan, drawn.Plan);
+    private bool IsAsDrawn => run.Origin is { DisabledTraits: SwarmTraits.None, IsAdjusted: false } drawn
+        && ReferenceEquals(world.Workload, drawn.Workload) && ReferenceEquals(run.Plan, drawn.Plan);
 
-    private bool HasSteps => world.Runner.Backend?.Scenario.Steps.Count > 0 || world.Runner.Driver.HasRunForStory;
+    private bool HasSteps => run.Backend?.Scenario.Steps.Count > 0 || run.Driver.HasRunForStory;
 
-    private bool HasPlannedLength => world.Runner.PlannedLength is null || world.Runner.PlannedLength == world.Runner.Length;
+    private bool HasPlannedLength => run.PlannedLength is null || run.PlannedLength == run.Length;
 
-    private bool IsAdjusted => world.Origin is { IsAdjusted: true };
+    private bool IsAdjusted => run.Origin is { IsAdjusted: true };
 
     // Describes the parts of the world's configuration that the fault counts do not show.
     public string DescribeTraits()
@@ -54,34 +54,34 @@ internal sealed class WorldDescription(SimWorld world)
                 + $"entries or {options.AppendBytesMax} bytes, {options.InflightAppendsMax} in flight"),
             string.Create(culture, $"at most {options.UncommittedEntriesMax} uncommitted entries"),
             string.Create(culture, $"{options.LogMemoryBytes} bytes of log in memory"),
-            string.Create(culture, $"fault duration {FaultInjector.MeanDurationOf(world.Seed, world.Runner.Plan).Rounded()}"),
+            string.Create(culture, $"fault duration {FaultInjector.MeanDurationOf(world.Seed, run.Plan).Rounded()}"),
             DescribeGaps(),
             string.Create(culture, $"MinQuorum {options.InitialAutopilot.MinQuorum}") + DescribePolicies(),
-            FaultInjector.IgnoresSuspects(world.Seed, world.Runner.Plan)
+            FaultInjector.IgnoresSuspects(world.Seed, run.Plan)
                 ? "disk loss even while other servers seem dead"
                 : "disk loss only within safe limits",
             string.Create(
                 culture,
-                    $"a request every {world.Runner.Workload.Gap.Rounded()}"
-                + $"{(world.Runner.Workload.HasLoadPeaks ? " in waves" : "")} "
-                + $"(per 1000 requests: {world.Runner.Workload.ReadsPerMille} reads, "
-                + $"{world.Runner.Workload.SessionsPerMille} in sessions), session clients: "
-                + $"{world.Runner.Workload.SessionClients}"));
+                    $"a request every {world.Workload.Gap.Rounded()}"
+                + $"{(world.Workload.HasLoadPeaks ? " in waves" : "")} "
+                + $"(per 1000 requests: {world.Workload.ReadsPerMille} reads, "
+                + $"{world.Workload.SessionsPerMille} in sessions), session clients: "
+                + $"{world.Workload.SessionClients}"));
     }
 
     private string DescribeCommand()
     {
-        string zones = world.Origin!.Zones is int count ? $" --zones {count}" : "";
-        string requirements = string.Concat(world.Runner.Requirements.Select(requirement => $" --require '{requirement}'"));
+        string zones = run.Origin!.Zones is int count ? $" --zones {count}" : "";
+        string requirements = string.Concat(run.Requirements.Select(requirement => $" --require '{requirement}'"));
         return string.Create(
             CultureInfo.InvariantCulture,
             $"dotnet run --project src/RaftSim.Cli -- simulate --seed {world.Seed} --servers {world.ServerCount}{zones} "
-            + $"--duration {world.Runner.Length} --faults {world.Runner.Plan}{world.Origin.Option}{requirements}");
+            + $"--duration {run.Length} --faults {run.Plan}{run.Origin.Option}{requirements}");
     }
 
     private string DescribeProgram() => IsAdjusted
         ? FormattableString.Invariant($"the same program again, with SimWorld.Swarm({world.Seed}, ...)")
-        : FormattableString.Invariant($"the same program again, with new SimWorld({world.Seed}, {world.ServerCount}, ...)");
+        : FormattableString.Invariant($"the same program again, with new World({world.Seed}, {world.ServerCount}, ...)");
 
     private string DescribePolicies()
     {
@@ -105,7 +105,7 @@ internal sealed class WorldDescription(SimWorld world)
         string features = used == TallyFeatures.None
             ? ""
             : $", a state machine with {string.Join(" and ", used.ToString().Split(", ").Select(FaultCounts.ToKebabCase))}";
-        return world.Checkers.Jobs is null ? features : $"{features}, a job on the leader";
+        return world.Jobs is null ? features : $"{features}, a job on the leader";
     }
 
     private string DescribeShape()
@@ -119,7 +119,7 @@ internal sealed class WorldDescription(SimWorld world)
         List<string> servers = [];
         foreach (SimServer server in world.Servers)
         {
-            ServerMetadata one = world.Membership.GroundTruthOf(server.Number);
+            ServerMetadata one = ServerMetadata.Of(server);
             string zone = server.Options.Meta.GetValueOrDefault(ServerTraits.ZoneTag, "no zone");
             string version = one.GetVersion(server.Options.InitialAutopilot);
             string replica = one.IsReadReplica ? " replica" : "";
@@ -132,7 +132,7 @@ internal sealed class WorldDescription(SimWorld world)
 
     private string DescribeMessageFaults()
     {
-        LinkOptions worst = FaultRates.Degrade(world.Seed, world.Runner.RequestedKinds, world.Options.Network);
+        LinkOptions worst = FaultRates.Degrade(world.Seed, run.RequestedKinds, world.Options.Network);
         CultureInfo culture = CultureInfo.InvariantCulture;
         return string.Create(culture, $"message faults per 1000 ({worst.DropPerMille} dropped, ")
             + string.Create(culture, $"{worst.DuplicatePerMille} duplicated, {worst.ReorderPerMille} reordered, ")
@@ -144,9 +144,9 @@ internal sealed class WorldDescription(SimWorld world)
     {
         string[] gaps =
         [
-            .. world.Runner.RequestedKinds.Where(FaultCatalogue.IsDiscrete)
+            .. run.RequestedKinds.Where(FaultKinds.IsDiscrete)
                 .Select(kind =>
-                    $"{FaultCounts.NameOf(kind)} every {FaultRates.MeanInterval(world.Seed, world.Runner.Plan, kind).Rounded()}"),
+                    $"{FaultCounts.NameOf(kind)} every {FaultRates.MeanInterval(world.Seed, run.Plan, kind).Rounded()}"),
         ];
         return gaps.Length == 0 ? "no timed faults" : $"on average {string.Join(", ", gaps)}";
     }

@@ -4,7 +4,7 @@ using RaftSim.Server;
 namespace RaftSim.Simulation;
 
 /// <summary>Manages server addresses, the peer lists that operators configure, and restarts at new addresses.</summary>
-internal sealed class Addresses(SimWorld world)
+internal sealed class Addresses(World world)
 {
     private static readonly Duration _removalTimeout = Duration.Seconds(30);
     private static readonly Duration _leaderTimeout = Duration.Seconds(5);

@@ -1,7 +1,7 @@
 namespace RaftSim.Simulation;
 
 /// <summary>Simulates the clocks of servers: drift and wall-clock skew.</summary>
-internal sealed class Clocks(SimWorld world)
+internal sealed class Clocks(World world)
 {
     // The upper limit for the origins of clocks: about 116 days, which is longer than any run takes.
     private const ulong ClockOriginMax = 10_000_000_000_000_000;
@@ -40,8 +40,8 @@ internal sealed class Clocks(SimWorld world)
         if (target.Node is { } node)
         {
             target.WallClockOrigin += by;
-            EventLoop.Guard(target, () => node.SetWallClock(target.WallClockOrigin));
-            world.RunChecked(() => world.Checkers.Health?.OnClockJump(server, by));
+            SimEventLoop.Guard(target, () => node.SetWallClock(target.WallClockOrigin));
+            world.RunChecked(() => world.Listeners.ClockJumped?.Invoke(server, by));
         }
     }
 

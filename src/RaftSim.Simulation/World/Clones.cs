@@ -8,7 +8,7 @@ namespace RaftSim.Simulation;
 /// Clones: servers that start from a copy of another's data directory and run beside the original, as a cloned VM does. They are
 /// numbered after all others. Faults, clients and liveness checkers skip them.
 /// </summary>
-internal sealed class Clones(SimWorld world)
+internal sealed class Clones(World world)
 {
     // The number is limited because checkers keep data for each clone.
     private const int ClonesMax = 8;

@@ -7,15 +7,23 @@ namespace RaftSim.Simulation;
 /// Executes disk operations, crashes servers at chosen operations, and injects disk faults for scripts and the fault injector.
 /// Unless stated otherwise, the faults also work while the server is down.
 /// </summary>
-internal sealed class Disks(SimWorld world)
+internal sealed class Disks(World world)
 {
     /// <summary>Called for every disk operation, so that the operations can be listed.</summary>
     public Action<DiskStep>? DiskSteps { get; set; }
 
-    /// <inheritdoc cref="SimWorld.DiskOperations"/>
+    /// <summary>Returns the number of operations of a server's disk since the start of the world.</summary>
     public long DiskOperations(int server) => world.ServerOf(server).DiskOperations;
 
-    /// <inheritdoc cref="SimWorld.CrashAt"/>
+    /// <summary>
+    /// Crashes a server at a future operation of its disk, and starts it again after <paramref name="downtime"/>,
+    /// unless a script crashes or starts it before. A server has only one such point at a time. Throws
+    /// <see cref="ArgumentException"/> if the operation is over.
+    /// </summary>
+    /// <param name="point">The server, the operation, and how the server crashes.</param>
+    /// <param name="downtime">
+    /// How long the server is down, also if it later stops on its own. Zero: until a script restarts it.
+    /// </param>
     public void CrashAt(CrashPoint point, Duration downtime)
     {
         SimServer server = world.ServerOf(point.Server, nameof(point));
@@ -71,7 +79,7 @@ internal sealed class Disks(SimWorld world)
         world.Loop.Record(next, HashOf(op, completion));
         if (!world.IsClone(server.Number))
         {
-            world.Checkers.States.OnDiskOperation(server.Number, op.Kind, op.File);
+            world.Listeners.DiskOperationEnded?.Invoke(server.Number, op.Kind, op.File);
         }
 
         DiskSteps?.Invoke(new(server.Number, server.DiskOperations, op, hadUnsynced, server.Disk.HasUnsynced));
@@ -220,12 +228,12 @@ internal sealed class Disks(SimWorld world)
     public void ReplaceDisk(SimServer server)
     {
         server.Disk.Wipe();
-        world.StateDirectories.WipeStateDirectory(server);
+        server.StateDirectory?.Wipe();
         server.DiskId = default;
         world.Addresses.RefreshPeers(server.Number);
         server.PendingLoss = PendingDiskLoss.None;
         world.Log(server, "is wiped");
-        world.Runner.Story.RecordLostDisk(server);
+        world.Listeners.DiskWiped?.Invoke(server);
     }
 
     public void RecordFault(SimServer server, SimDiskFault fault)
@@ -263,7 +271,7 @@ internal sealed class Disks(SimWorld world)
         ulong hash = Prng.Hash(op.Ticket, ((ulong)op.Kind << 8) | (ulong)completion.Status);
         hash = Prng.Hash(hash, (ulong)(op.Offset ^ (op.Length << 32)));
         hash = Prng.Hash(hash, (ulong)completion.Length);
-        return op.Kind == DiskOpKind.Write && world.Has(Profile.Checked) ? TraceHash.Of(op.Data.Span, hash) : hash;
+        return op.Kind == DiskOpKind.Write && world.Options.HashesContents ? TraceHash.Of(op.Data.Span, hash) : hash;
     }
 
     private void CrashNow(SimServer server, CrashPoint point)

@@ -1,7 +1,7 @@
 namespace RaftSim.Simulation;
 
 /// <summary>Injects network faults: partitions, cut links and slow links.</summary>
-internal sealed class Links(SimWorld world)
+internal sealed class Links(World world)
 {
     private int _partitionCount;
 

@@ -1,15 +1,17 @@
 using RaftSim.Autopilot;
 using RaftSim.Server;
-using RaftSim.Simulation.Checkers;
 
-namespace RaftSim.Simulation.Ending;
+namespace RaftSim.Simulation;
 
 /// <summary>
 /// How much longer each stage of a recovery may take under the world's current settings than under the defaults. A stage gets
 /// only the excess of the settings that it depends on, times how often it may have to wait for each.
 /// </summary>
-internal sealed class RecoveryDelays(SimWorld world)
+internal sealed class RecoveryDelays(IReadOnlyWorld world)
 {
+    /// <summary>The length of an election: votes may split ten times, and each attempt takes up to two timeouts.</summary>
+    public const int ElectionTimeouts = 20;
+
     // A server is probed before it is admitted, and a health report needs the stats of an earlier check.
     private const int Exchanges = 3;
 
@@ -26,7 +28,7 @@ internal sealed class RecoveryDelays(SimWorld world)
         world.Servers.Where(static server => server.IsUp).Select(static server => server.Node!.State)
             .MaxBy(static state => state.ModifyIndex)?.Autopilot ?? world.Servers[0].Options.InitialAutopilot;
 
-    public Duration Election => (Excess(static one => one.ElectionTimeout) * LivenessUnderFaults.ElectionTimeouts)
+    public Duration Election => (Excess(static one => one.ElectionTimeout) * ElectionTimeouts)
         + Announcements + Excess(static one => one.FormationDelay);
 
     public Duration Reply => Excess(static one => one.RpcHoldTimeout) + Excess(static one => one.RequestTimeout);
@@ -35,6 +37,9 @@ internal sealed class RecoveryDelays(SimWorld world)
     public Duration Admission => Election + Excess(static one => one.FailureTimeout);
 
     public Duration HealthReport => Announcements + (Excess(static one => one.AutopilotStateInterval) * Exchanges);
+
+    /// <summary>How long divergence may go unreported in all. An idle server samples only for every fifth health report.</summary>
+    public Duration DivergenceReport => Duration.Seconds(60) + (HealthReport * 10);
 
     public Duration Stabilization =>
         Excess(Autopilot.ServerStabilizationTime, AutopilotConfig.Default.ServerStabilizationTime);

@@ -4,7 +4,7 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation;
 
 /// <summary>The event loop: executes events sequentially, and stops at the first violation.</summary>
-internal sealed class EventLoop(SimWorld world)
+internal sealed class SimEventLoop(World world)
 {
     // Even hundreds of simultaneous requests cause only a few thousand events.
     private const int EventsPerInstantMax = 100_000;
@@ -64,7 +64,7 @@ internal sealed class EventLoop(SimWorld world)
     public void Record(in SimEvent simEvent, ulong summary)
     {
         _events++;
-        if (world.Has(Profile.Checked))
+        if (world.Options.HashesContents)
         {
             world.Tracer.Mix(simEvent.Time);
             world.Tracer.Mix(((ulong)simEvent.Kind << 32) | (uint)simEvent.Server);
@@ -135,18 +135,16 @@ internal sealed class EventLoop(SimWorld world)
             return;
         }
 
-        world.Checkers.Replies?.AfterStep(server);
-
-        // The autopilot state may have changed even if the Raft state has not.
+        world.Listeners.Stepped?.Invoke(server);
         if (!world.Observer.TryObserve(server) && server.IsObserved)
         {
-            world.Checkers.Health?.CheckLeader(server.Number, server.Status, server.Log);
+            world.Listeners.SteppedWithoutChange?.Invoke(server);
         }
 
         if (server.IsObserved)
         {
             world.Record?.RecordStep(server);
-            world.Checkers.Jobs?.Stepped(server);
+            world.Jobs?.Stepped(server);
         }
 
         if (server.Node!.IsReadyToStop)
@@ -199,8 +197,7 @@ internal sealed class EventLoop(SimWorld world)
     private void Dispatch(in SimEvent next)
     {
         RequireTimeAdvances(next.Time);
-        world.Runner.UnderFaults?.Poll(next.Time);
-        world.Checkers.Reconnections?.Poll(next.Time);
+        world.Listeners.TimeAdvanced?.Invoke(next.Time);
         SimServer server = world.At(next.Server);
         bool isCurrent = server.IsUp && server.Incarnation == next.Incarnation;
         switch (next.Kind)
@@ -232,20 +229,14 @@ internal sealed class EventLoop(SimWorld world)
             case SimEventKind.Refused when isCurrent:
                 world.Processes.RefuseConnection(server, next);
                 break;
-            case SimEventKind.Workload when world.Runner.Driver.IsDue(next.Slot):
-                SimClients.Guard(world.Runner.Driver.Next);
-                break;
             case SimEventKind.ClientTimer:
                 world.Clients.Run(next.Slot);
                 break;
             case SimEventKind.Job:
-                world.Checkers.Jobs!.Next();
+                world.Jobs!.Next();
                 break;
-            case SimEventKind.Fault:
-                world.Runner.Injector!.Inject(next.Slot);
-                break;
-            case SimEventKind.FaultEnd:
-                world.Runner.Injector!.RunScheduled(next.Slot);
+            case SimEventKind.Workload or SimEventKind.Fault or SimEventKind.FaultEnd:
+                world.Listeners.EventDue?.Invoke(next);
                 break;
         }
     }

@@ -16,6 +16,21 @@ internal static class CampaignChecks
     // A report names at most this many ranges of missing seeds.
     private const int ShownRangesMax = 5;
 
+    // Every state occurs in at least one of 200 worlds. The probability that 2,000 worlds all miss one is below 1 in
+    // 20,000.
+    private const ulong StateWorldsMin = 2_000;
+
+    /// <summary>
+    /// Returns the states that a swarm campaign with this many worlds is expected to reach, but did not. Returns none for fewer
+    /// than 2,000 worlds, for faults other than <see cref="FaultPlan.All"/>, and for runs of less than a minute.
+    /// </summary>
+    public static IReadOnlyList<SimState> MissingStates(StatesReached reached, ulong worlds, FaultPlan faults, Duration duration)
+    {
+        bool isExpected = worlds >= StateWorldsMin && duration >= Duration.Seconds(60)
+            && faults.IsSwarm && faults.Kinds.Count == FaultPlan.All.Kinds.Count;
+        return isExpected ? reached.Missing : [];
+    }
+
     /// <summary>Reports requested seeds that have no result, such as those that hung; returns the exit code.</summary>
     public static int RequireSeeds(CampaignRecord record, Action<string> report)
     {
@@ -55,7 +70,7 @@ internal static class CampaignChecks
 
         // The same holds for a state that none of a very large number of worlds has reached.
         IReadOnlyList<SimState> unreached = isDefaultShape
-            ? campaign.Reached.OwedBy(campaign.Worlds, record.Faults, record.Duration)
+            ? MissingStates(campaign.Reached, campaign.Worlds, record.Faults, record.Duration)
             : [];
         if (unreached.Count > 0)
         {

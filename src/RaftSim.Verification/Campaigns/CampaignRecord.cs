@@ -53,7 +53,7 @@ internal sealed partial class CampaignRecord
         }
 
         // A failure must not depend on which other seeds are in the same shard.
-        Campaign.Add(result with { NeverStruck = [] });
+        Campaign.Add(result with { MissingFaults = [] });
     }
 
     /// <summary>

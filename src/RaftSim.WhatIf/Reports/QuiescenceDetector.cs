@@ -29,7 +29,7 @@ internal sealed class QuiescenceDetector(SimWorld world, SimScenario scenario)
         Duration end = world.Now + scenario.Duration;
 
         // In this time, autopilot begins and ends a round of health checks.
-        Duration settleTime = world.Servers[0].Options.AutopilotStateInterval * 3 / 2;
+        Duration settleTime = world.Parts.Servers[0].Options.AutopilotStateInterval * 3 / 2;
         while (world.Now + Script.PollInterval < end)
         {
             LogIndex committed = world.Committed;
@@ -38,7 +38,7 @@ internal sealed class QuiescenceDetector(SimWorld world, SimScenario scenario)
             // Only a commit ends the outage that a rejected write has started.
             if (world.Now > lastActionAt + settleTime && world.Committed > committed && IsQuiescent())
             {
-                world.Clocks.Freeze(end - world.Now);
+                world.Parts.Clocks.Freeze(end - world.Now);
                 return;
             }
         }
@@ -57,14 +57,14 @@ internal sealed class QuiescenceDetector(SimWorld world, SimScenario scenario)
     // Autopilot has nothing to do if all members are voters of one version without tags, and none is left to remove.
     private bool IsQuiescent()
     {
-        if (world.Leader is not int leader || world.Node(leader).AutopilotState is not { } state)
+        if (world.Leader is not int leader || world.Parts.Node(leader).AutopilotState is not { } state)
         {
             return false;
         }
 
         RaftStatus status = world.Status(leader);
         int members = 0;
-        foreach (SimServer server in world.Servers)
+        foreach (SimServer server in world.Parts.Servers)
         {
             AutopilotServerState? reported = state.Find(server.Status.Self);
             if (reported is not null)
@@ -87,7 +87,7 @@ internal sealed class QuiescenceDetector(SimWorld world, SimScenario scenario)
 
     private bool IsUniformVoter(SimServer server, AutopilotServerState reported, int leader) => reported.HasVotingRights
         && server.Options.Meta.Count == 0
-        && string.Equals(server.Options.Version, world.At(leader).Options.Version, StringComparison.Ordinal);
+        && string.Equals(server.Options.Version, world.Parts.At(leader).Options.Version, StringComparison.Ordinal);
 
     private bool IsHealthAccurate(SimServer server, AutopilotServerState reported, in RaftStatus leader) => server.IsUp
         ? reported.Health.Healthy && server.Status.Term == leader.Term && server.PendingRequests.Count == 0

@@ -40,14 +40,18 @@ internal static class ScenarioReports
 
         effective = effective with { RequestGap = scenario.RequestGap ?? SimScenario.DefaultRequestGap };
         bool isQuick = !isChecked && !MayLoseData(scenario);
-        Profile profile = isQuick ? Profile.RecordOnly : Profile.Checked;
-        SimWorld world = effective.World(adjust: options => options with { Profile = profile });
+        SimWorld world = effective.World(adjust: isQuick ? WithBasicChecks : WithoutRareRequests);
         ReportRecorder recorder = Record(world.Runner.Backend!);
         world.IsCancelled = isCancelled;
         prepare?.Invoke(world);
         Action? shortcut = isQuick ? () => new QuiescenceDetector(world, effective).RunUntilQuiescent() : null;
         return recorder.End(seed, world.Runner.RunWithoutRecovery(scenario.Duration, shortcut));
     }
+
+    private static SimOptions WithBasicChecks(SimOptions options) =>
+        options with { BuiltInCheckers = static world => new BuiltInCheckers(world.Parts).Basic(), HashesContents = false };
+
+    private static SimOptions WithoutRareRequests(SimOptions options) => options with { SendsRareRequests = false };
 
     private static ReportRecorder Record(SimBackend backend)
     {

@@ -59,7 +59,8 @@ internal static partial class SourceRules
 
         // The manual shows these namespaces.
         expected = expected.Replace("RaftSim.FaultTesting", "RaftSim.Testing", StringComparison.Ordinal)
-            .Replace("RaftSim.StateMachines", "RaftSim.Server", StringComparison.Ordinal);
+            .Replace("RaftSim.StateMachines", "RaftSim.Server", StringComparison.Ordinal)
+            .Replace("World.Observing", "Checkers", StringComparison.Ordinal);
         string found = declared?["namespace ".Length..].TrimEnd(';') ?? expected;
         string[] parts = found.Split('.');
         bool isAround = parts.Length > 1 && expected.Split('.').Intersect(parts).SequenceEqual(parts);

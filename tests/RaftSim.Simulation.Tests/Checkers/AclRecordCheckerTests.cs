@@ -92,7 +92,7 @@ public sealed class AclRecordCheckerTests
     public void A_change_that_is_allowed_by_an_old_copy_is_detected()
     {
         AclRecordCache<RawAclRecordView> old = CopyOf(_before);
-        TokenAuthChecker.AuthCheck check = new(_leader, _after.Index, _before.Index);
+        TokenCheck check = new(_leader, _after.Index, _before.Index);
         _tokens.CheckDecision(check, old, isAllowedRead: true);
         _tokens.CheckDecision(check with { HasFailed = true }, old, isAllowedRead: false);
         Assert.Equal(
@@ -107,7 +107,7 @@ public sealed class AclRecordCheckerTests
     {
         _world.Kill(_leader);
         _world.Restart(_leader);
-        TokenAuthChecker.AuthCheck check = _tokens.Begin(_leader);
+        TokenCheck check = TokenCheck.Begin(_world.Parts, _leader);
         _world.Await(() => _world.At(_leader).IsObserved, "the start");
         _tokens.CheckDecision(check, CopyOf(_after), isAllowedRead: true);
         Caught(_tokens, () => _tokens.CheckDecision(check, CopyOf(_before), isAllowedRead: true));

@@ -449,7 +449,7 @@ public sealed class AutopilotActionCheckerTests
 
     private void Observe(in ServerObservation observation)
     {
-        _history.Observe(observation);
+        _history.Record(observation);
         _settings.Observe(observation);
         _registry.Observe(observation);
         _model.Observe(observation);

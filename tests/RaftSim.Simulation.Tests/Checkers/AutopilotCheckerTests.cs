@@ -413,7 +413,7 @@ public sealed class AutopilotCheckerTests
 
     private void Observe(in ServerObservation observation)
     {
-        _history.Observe(observation);
+        _history.Record(observation);
         _settings.Observe(observation);
         _model.Observe(observation);
         if (_checksHealth)

@@ -351,7 +351,7 @@ public sealed class AutopilotLivenessTests
 
     private void Observe(in ServerObservation observation)
     {
-        _history.Observe(observation);
+        _history.Record(observation);
         _settings.Observe(observation);
         _model.Observe(observation);
         _checker.Observe(observation);

@@ -73,7 +73,7 @@ public sealed class CallersAnsweredTests
     }
 
     private void Follow(ulong term) => _checker.Observe(WithStatus(
-        _server.Say(term: term), SimWorld.UnknownStatus with { Term = new Term(term), Leader = new ServerId("id1") }));
+        _server.Say(term: term), SharedStatus.Unknown.Value with { Term = new Term(term), Leader = new ServerId("id1") }));
 
     private void Step(long milliseconds, Action? then = null)
     {

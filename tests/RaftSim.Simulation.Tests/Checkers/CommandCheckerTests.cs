@@ -15,7 +15,7 @@ public sealed class CommandCheckerTests
     public CommandCheckerTests()
     {
         _machines = new StateMachineSafety(_history);
-        _history.Observe(new Forge(9).Say(
+        _history.Record(new Forge(9).Say(
             append: [Entry(1, 1, "a"), Entry(2, 1, "b"), Entry(3, 1, "c")], commit: 3));
     }
 
@@ -107,7 +107,7 @@ public sealed class CommandCheckerTests
     public void Durability_expects_writes_only_of_later_leaders(ulong term, bool isSeen)
     {
         CommitHistory history = new();
-        history.Observe(new Forge(0).Say(term: 6, role: RaftRole.Leader, append: [Entry(1, 6, "a")], commit: 1));
+        history.Record(new Forge(0).Say(term: 6, role: RaftRole.Leader, append: [Entry(1, 6, "a")], commit: 1));
         Durability checker = new(history);
         checker.Replied(Reply("a", new CommandReply(new LogIndex(1), default)));
         Forge paused = new(1);

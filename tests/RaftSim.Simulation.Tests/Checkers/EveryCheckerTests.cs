@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Tests.Checkers;
 public sealed class EveryCheckerTests
 {
     // These observe a world like checkers, but never report a violation under their own names.
-    private static readonly string[] Watchers = ["autopilot", "registry", "states", "times", "service"];
+    private static readonly string[] Watchers = ["autopilot", "contacts", "registry", "states", "times", "service"];
 
     // For each cause of a failed run, a test class expects a violation, and names that cause or creates its checker.
     [Fact]

@@ -11,7 +11,7 @@ namespace RaftSim.Simulation.Tests.Checkers;
 /// <summary>Creates observations that no correct server would cause, for one server at a time.</summary>
 internal sealed class Forge(int server)
 {
-    private RaftStatus _status = SimWorld.UnknownStatus;
+    private RaftStatus _status = SharedStatus.Unknown.Value;
     private int _incarnation = 1;
 
     public ReplicaLog Log { get; } = new();
@@ -49,7 +49,7 @@ internal sealed class Forge(int server)
     public void Restart()
     {
         _incarnation++;
-        _status = SimWorld.UnknownStatus;
+        _status = SharedStatus.Unknown.Value;
     }
 
     /// <summary>Lets the server append and commit a command.</summary>

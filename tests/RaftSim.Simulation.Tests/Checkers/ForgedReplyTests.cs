@@ -1,4 +1,5 @@
 using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Ending;
 using RaftSim.Simulation.Tests.Worlds;
 
@@ -73,8 +74,8 @@ public sealed class ForgedReplyTests
     public void A_force_leave_of_a_live_server_is_detected()
     {
         RemoveServerRequest request = new(FollowerId, null);
-        _world.Checkers.Replies!.OnInput(_world.At(_leader), ServerInput.Requested(999, request with { OnlyFailed = true }));
-        _world.Node(_leader).Handle([ServerInput.Requested(999, request)], _world.At(_leader).TimeAt(_world.Timeline.Now));
+        _world.Checkers.Find<ReplyValidity>()!.OnInput(_world.At(_leader), ServerInput.Requested(999, request with { OnlyFailed = true }));
+        _world.Node(_leader).Handle([ServerInput.Requested(999, request)], _world.At(_leader).TimeAt(_world.Parts.Timeline.Now));
         Assert.Contains("must not remove it", Caught("removal-answers", () => { }), StringComparison.Ordinal);
     }
 
@@ -97,18 +98,18 @@ public sealed class ForgedReplyTests
         Assert.Contains("does not transfer", Caught("orderly-stops", () => Pretend(_leader)), StringComparison.Ordinal);
         Assert.Contains("still runs", Caught("orderly-stops", () => Pretend(Follower)), StringComparison.Ordinal);
         string unasked = Caught("orderly-stops", () =>
-            _world.Node(Follower).Handle([ServerInput.StopRequested()], _world.At(Follower).TimeAt(_world.Timeline.Now)));
+            _world.Node(Follower).Handle([ServerInput.StopRequested()], _world.At(Follower).TimeAt(_world.Parts.Timeline.Now)));
         Assert.Contains("without being asked", unasked, StringComparison.Ordinal);
 
-        void Pretend(int server) => _world.Checkers.Replies!.OnInput(_world.At(server), ServerInput.StopRequested());
+        void Pretend(int server) => _world.Checkers.Find<ReplyValidity>()!.OnInput(_world.At(server), ServerInput.StopRequested());
     }
 
     // After the faults, a reply that would be possible under faults is no longer accepted.
     [Fact]
     public void A_member_that_stays_unknown_is_detected()
     {
-        _world.Calls.TamperReply = (_, reply) => reply is AgentReply agent ? agent with { Leader = default } : reply;
-        Caught("calm-answers", new FaultFreeRequestCheck(_world).Check);
+        _world.Parts.Calls.TamperReply = (_, reply) => reply is AgentReply agent ? agent with { Leader = default } : reply;
+        Caught("calm-answers", _world.Checkers.Find<FaultFreeRequestCheck>()!.Check);
     }
 
     private void Begin()
@@ -124,7 +125,7 @@ public sealed class ForgedReplyTests
     private void Caught<TReply>(string checker, ServerRequest request, Func<TReply, ServerReply> falsify)
         where TReply : ServerReply
     {
-        _world.Calls.TamperReply = (_, reply) => falsify((TReply)reply);
+        _world.Parts.Calls.TamperReply = (_, reply) => falsify((TReply)reply);
         Caught(checker, () => _world.Request(_leader, request));
     }
 

@@ -170,7 +170,7 @@ public sealed class LinearizabilityTests
         SessionUse open = new(SessionVerb.Open, default, Duration.Seconds(1), default);
         byte[] command = WireCodec.EncodeCommand(new SessionCommand(open, default) { Id = default, Time = default }).ToArray();
         LogEntry first = new(new(1), new(1), EntryKind.Command, command);
-        _history.Observe(new Forge(0).Say(append: [first, Entry(2, 1) with { Kind = EntryKind.Noop }], commit: 2));
+        _history.Record(new Forge(0).Say(append: [first, Entry(2, 1) with { Kind = EntryKind.Noop }], commit: 2));
         Open(1);
         Assert.Contains("had already reported that", Caught(() => Open(1)), StringComparison.Ordinal);
         Assert.Contains("no such entry", Caught(() => Open(2)), StringComparison.Ordinal);

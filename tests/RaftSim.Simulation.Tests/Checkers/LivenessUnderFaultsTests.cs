@@ -23,7 +23,7 @@ public sealed class LivenessUnderFaultsTests
     {
         _world.AwaitLeader();
         _world.RunFor(Duration.Seconds(40));
-        _checker = new LivenessUnderFaults(_world);
+        _checker = new LivenessUnderFaults(_world.Parts);
     }
 
     // A majority that could make progress but does not is detected. Here messages arrive too late, which the
@@ -232,7 +232,7 @@ public sealed class LivenessUnderFaultsTests
         world.Kill(leader);
         world.Restart(leader);
         world.Await(() => world.Leader == leader, "the same leader in a new term");
-        LivenessUnderFaults checker = new(world);
+        LivenessUnderFaults checker = new(world.Parts);
         LogIndex before = world.Committed;
         for (int i = 0; i < 250; i++)
         {

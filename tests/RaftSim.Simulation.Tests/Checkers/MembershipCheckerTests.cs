@@ -21,7 +21,7 @@ public sealed class MembershipCheckerTests
         SimWorld world = new(seed: 1, servers, new()
         {
             Configure = static (_, options) => options with { FormationDelay = Duration.Seconds(1) },
-            CheckersOf = static world => [new FormedOnRequest(world)],
+            CheckersOf = static world => [new FormedOnRequest(world.Parts)],
         });
 
         Violation violation =
@@ -33,7 +33,7 @@ public sealed class MembershipCheckerTests
     [Fact]
     public void An_expired_request_must_not_be_announced()
     {
-        SimWorld world = WithRequest(Duration.Seconds(1));
+        World world = WithRequest(Duration.Seconds(1));
         FormedOnRequest checker = new(world);
         Envelope announced = Announced(static said => said with { HasInitRequest = true });
         checker.Sent(0, announced);
@@ -73,7 +73,7 @@ public sealed class MembershipCheckerTests
     [InlineData(false, true)]
     public void A_leader_adds_only_a_server_that_is_empty_or_was_asked_to_join(bool isEmpty, bool isOperatorJoin)
     {
-        RemovedStayOut checker = new(new SimWorld(seed: 1));
+        RemovedStayOut checker = new(new SimWorld(seed: 1).Parts);
         Forge leader = new(0);
         checker.Observe(leader.Say(term: 1, role: RaftRole.Leader, configuration: Members([0]), append: [Entry(1, 1)]));
         checker.Received(0, Announced(said => said with { IsEmpty = isEmpty }));
@@ -86,7 +86,7 @@ public sealed class MembershipCheckerTests
     [Fact]
     public void The_join_of_an_operator_does_not_undo_a_later_removal()
     {
-        RemovedStayOut checker = new(new SimWorld(seed: 1));
+        RemovedStayOut checker = new(new SimWorld(seed: 1).Parts);
         Forge leader = new(0);
         checker.Observe(leader.Say(term: 1, role: RaftRole.Leader, configuration: Members([0]), append: [Entry(1, 1)]));
         checker.Requested(0, new JoinRequest([]));
@@ -101,7 +101,7 @@ public sealed class MembershipCheckerTests
     public void A_server_must_be_admitted_before_it_has_a_log_and_stay_known_while_it_is_absent()
     {
         CommitHistory history = new();
-        MembersRemembered checker = new(new SimWorld(seed: 1), history);
+        MembersRemembered checker = new(new SimWorld(seed: 1).Parts, history);
         Forge leader = new(0);
         Commit(new(Members([0]).Servers) { Absent = [new(new("id2"), new(1, 2)) { Address = new("s2:1") }] });
 
@@ -112,7 +112,7 @@ public sealed class MembershipCheckerTests
         void Commit(Configuration configuration)
         {
             ServerObservation seen = leader.Commit(configuration);
-            history.Observe(seen);
+            history.Record(seen);
             checker.Observe(seen);
         }
     }
@@ -125,9 +125,9 @@ public sealed class MembershipCheckerTests
     }
 
     // Its only server has read a request, and still listens for a former cluster.
-    private static SimWorld WithRequest(Duration lifetime)
+    private static World WithRequest(Duration lifetime)
     {
-        SimWorld world = new InstalledCluster(new Prng(1), servers: 1).World;
+        World world = new InstalledCluster(new Prng(1), servers: 1).World;
         ((SimInitRequest)world.At(0).Options.InitRequest!).Create(lifetime);
         world.RunFor(Duration.Milliseconds(200));
         return world;

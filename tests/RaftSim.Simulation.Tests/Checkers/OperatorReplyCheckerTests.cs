@@ -117,7 +117,7 @@ public sealed class OperatorReplyCheckerTests
 
     private void Observe(in ServerObservation observation)
     {
-        _history.Observe(observation);
+        _history.Record(observation);
         _checker.Observe(observation);
     }
 }

@@ -240,7 +240,7 @@ public sealed class ProgressCheckerTests
     {
         SimWorld world = new(seed: 651);
         int leader = world.AwaitLeader();
-        Reconnections checker = new(world);
+        Reconnections checker = new(world.Parts);
         Duration bound = world.Servers[leader].Options.ElectionTimeout * 5;
         if (isCut)
         {

@@ -89,7 +89,7 @@ public sealed class RaftCheckerTests
         Observe(a.Say(commit: 2), history, checker);
         Forge b = new(1);
         ServerObservation late = b.Say(term: 3, role: RaftRole.Leader, append: [Entry(1, 2)]);
-        history.Observe(late);
+        history.Record(late);
         Assert.Contains("index 2", Caught(checker, () => checker.Observe(late)), StringComparison.Ordinal);
     }
 
@@ -104,7 +104,7 @@ public sealed class RaftCheckerTests
         Observe(a.Say(term: 2, role: RaftRole.Leader, append: [Entry(1, 2)]), history, checker);
         Observe(b.Say(term: 3, role: RaftRole.Leader), history, checker);
         ServerObservation commit = a.Say(commit: 1);
-        history.Observe(commit);
+        history.Record(commit);
         Caught(checker, () => checker.Observe(commit));
     }
 
@@ -135,25 +135,29 @@ public sealed class RaftCheckerTests
     [Fact]
     public void Committed_never_changes_detects_two_commits_of_one_index()
     {
-        CommitHistory checker = new();
+        CommitHistory history = new();
+        CommitsNeverChange checker = new(history);
         Forge a = new(0);
         Forge b = new(1);
-        checker.Observe(a.Say(append: [Entry(1, 1), Entry(2, 1)], commit: 2));
-        Assert.Contains("at index 2", Caught(
-            checker, () => checker.Observe(b.Say(append: [Entry(1, 1), Entry(2, 3)], commit: 2))), StringComparison.Ordinal);
+        Observe(a.Say(append: [Entry(1, 1), Entry(2, 1)], commit: 2), history, checker);
+
+        // Its later commits must not replace the record.
+        ServerObservation other = b.Say(append: [Entry(1, 1), Entry(2, 3), Entry(3, 3)], commit: 3);
+        Assert.Contains("at index 2", Caught(checker, () => Observe(other, history, checker)), StringComparison.Ordinal);
     }
 
     [Fact]
     public void Committed_never_changes_detects_commits_that_go_back_or_beyond_the_log()
     {
-        CommitHistory checker = new();
+        CommitHistory history = new();
+        CommitsNeverChange checker = new(history);
         Forge a = new(0);
-        checker.Observe(a.Say(append: [Entry(1, 1), Entry(2, 1)], commit: 2));
-        Caught(checker, () => checker.Observe(a.Say(commit: 1)));
-        Caught(checker, () => checker.Observe(new Forge(1).Say(append: [Entry(1, 1)], commit: 2)));
+        Observe(a.Say(append: [Entry(1, 1), Entry(2, 1)], commit: 2), history, checker);
+        Caught(checker, () => Observe(a.Say(commit: 1), history, checker));
+        Caught(checker, () => Observe(new Forge(1).Say(append: [Entry(1, 1)], commit: 2), history, checker));
         Forge c = new(2);
-        checker.Observe(c.Say(append: [Entry(1, 1), Entry(2, 1)], commit: 2));
-        Caught(checker, () => checker.Observe(c.Say(truncateFrom: 2)));
+        Observe(c.Say(append: [Entry(1, 1), Entry(2, 1)], commit: 2), history, checker);
+        Caught(checker, () => Observe(c.Say(truncateFrom: 2), history, checker));
     }
 
     // A leader that commits an entry before it is durable on a majority is detected (dissertation §3.6.2).
@@ -192,6 +196,12 @@ public sealed class RaftCheckerTests
         checker.Observe(leader.Say(
             term: 2, role: RaftRole.Leader, configuration: Members([0, 1], 2), append: [Entry(1, 2)]));
         Caught(checker, () => checker.Observe(leader.Say(commit: 1)));
+    }
+
+    private static void Observe(in ServerObservation observation, CommitHistory history, IChecker checker)
+    {
+        history.Record(observation);
+        checker.Observe(observation);
     }
 
     private static void Observe(in ServerObservation observation, params ReadOnlySpan<IChecker> checkers)

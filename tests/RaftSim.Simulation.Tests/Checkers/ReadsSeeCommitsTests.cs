@@ -17,7 +17,7 @@ public sealed class ReadsSeeCommitsTests
     public ReadsSeeCommitsTests()
     {
         _reads = new(_history);
-        _history.Observe(new Forge(0).Say(append: [Entry(1, 1), Entry(2, 1), Entry(3, 1)], commit: 3));
+        _history.Record(new Forge(0).Say(append: [Entry(1, 1), Entry(2, 1), Entry(3, 1)], commit: 3));
     }
 
     [Fact]
@@ -41,7 +41,7 @@ public sealed class ReadsSeeCommitsTests
     public void Queries_with_the_same_bytes_are_distinguished()
     {
         QueryRequest early = Ask("same");
-        _history.Observe(new Forge(1).Say(append: [Entry(1, 1), Entry(2, 1), Entry(3, 1), Entry(4, 1)], commit: 4));
+        _history.Record(new Forge(1).Say(append: [Entry(1, 1), Entry(2, 1), Entry(3, 1), Entry(4, 1)], commit: 4));
         QueryRequest late = Ask("same");
         Answer(early, 3);
         Assert.Contains("but 4 was committed", Caught(_reads, () => Answer(late, 3)), StringComparison.Ordinal);

@@ -34,7 +34,7 @@ public sealed class RequestCoverageTests
             SimulationResult result = world.Run(Duration.Seconds(30)).RequireSuccess();
             foreach (RequestKind kind in RequestKinds.All.Where(kind => kind.CheckerNames.All(result.Judged.GetValueOrDefault)))
             {
-                missing[kind.Name] &= ~world.Checkers.Replies!.CoverageOf(kind);
+                missing[kind.Name] &= ~world.Checkers.Find<ReplyValidity>()!.CoverageOf(kind);
             }
         }
 

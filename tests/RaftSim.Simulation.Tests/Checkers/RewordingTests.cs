@@ -32,7 +32,7 @@ public sealed class RewordingTests
     private static SimulationResult Run(ulong seed, Func<string, string>? reword)
     {
         SimWorld world = SimWorld.Swarm(seed);
-        world.Calls.RewriteText = reword;
+        world.Parts.Calls.RewriteText = reword;
         return world.Run(Duration.Seconds(60));
     }
 }

@@ -140,7 +140,7 @@ public sealed class SettingsHistoryTests
 
     private void Observe(in ServerObservation observation)
     {
-        _history.Observe(observation);
+        _history.Record(observation);
         _checker.Observe(observation);
     }
 }

@@ -39,7 +39,7 @@ public sealed class StepDownAndReadQuorumTests
     {
         SimWorld world = WorldWithLeader();
         int leader = world.Leader!.Value;
-        ReadQuorum checker = new(world);
+        ReadQuorum checker = new(world.Parts);
         SimRequest query = world.Request(leader, new QueryRequest(new byte[8], Stale: false));
         Assert.True(world.RunUntil(() => query.IsOver, Duration.Seconds(1)));
         ReplyObservation reply = new(leader, query.Request, query.Reply!) { AskedAt = query.AskedAt };

@@ -76,7 +76,7 @@ public sealed class CrashEnumerationTests(ITestOutputHelper output)
 
         SimWorld world = new(seed: 1, servers: 1);
         world.RunFor(Duration.Seconds(5));
-        CrashPoint over = new(0, world.DiskOperations(0), CrashMoment.Before, SimDiskCrash.LoseAll);
-        Assert.Throws<ArgumentException>(() => world.CrashAt(over, Duration.Seconds(1)));
+        CrashPoint over = new(0, world.Parts.Disks.DiskOperations(0), CrashMoment.Before, SimDiskCrash.LoseAll);
+        Assert.Throws<ArgumentException>(() => world.Parts.Disks.CrashAt(over, Duration.Seconds(1)));
     }
 }

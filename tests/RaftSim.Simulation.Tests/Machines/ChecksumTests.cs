@@ -70,7 +70,7 @@ public sealed class ChecksumTests
         world.UpgradeStateMachine(0);
         world.UpgradeStateMachine(1);
         world.RunFor(Duration.Seconds(8));
-        world.Checkers.Checksums!.MarkDiverged(2);
+        world.Parts.MarkDiverged(2);
         Write(world, 1);
         world.Propose(0, VersionedMachine.Twice);
         Write(world, 12);
@@ -189,7 +189,7 @@ public sealed class ChecksumTests
     {
         SimWorld world = Start(3, hasChecksum: false);
         Drift(world, 1);
-        Assert.Throws<SimulationFailedException>(new FinalChecksumCheck(world).Run);
+        Assert.Throws<SimulationFailedException>(new FinalChecksumCheck(world.Parts).Run);
         Assert.Equal("checksums", world.Result.Violation?.Checker);
     }
 
@@ -200,7 +200,7 @@ public sealed class ChecksumTests
     {
         SimWorld world = Start(3, hasChecksum: true);
         ((DivergingMachine)world.StateMachine(1)).Drift();
-        Assert.Throws<SimulationFailedException>(waits ? () => world.RunFor(_minute) : new FinalChecksumCheck(world).Run);
+        Assert.Throws<SimulationFailedException>(waits ? () => world.RunFor(_minute) : new FinalChecksumCheck(world.Parts).Run);
         Assert.Equal("checksums", world.Result.Violation?.Checker);
         Assert.Contains(text, world.Result.Violation?.ToString(), StringComparison.Ordinal);
     }
@@ -221,7 +221,7 @@ public sealed class ChecksumTests
 
     private static void Drift(SimWorld world, int server, long by = 1_000_000)
     {
-        world.Checkers.Checksums!.MarkDiverged(server);
+        world.Parts.MarkDiverged(server);
         ((DivergingMachine)world.StateMachine(server)).Drift(by);
     }
 

@@ -104,7 +104,7 @@ public sealed class ClusterTimeTests
     [InlineData(3, 11, 5, "does not follow from the last restore")]
     public void A_forged_command_is_found(ulong index, int seconds, ulong shift, string text)
     {
-        CommandOrder order = new(() => Duration.Seconds(101), () => true);
+        CommandOrder order = new(new AppliedRestores(), () => Duration.Seconds(101), () => true);
         order.Applied(new(0, 1, EntryAt(2, 10), default));
         order.Replied(new(0, new ProposeRequest(default), new CommandReply(new(2), default)) { AskedAt = Duration.Seconds(100) });
         ViolationException violation = Assert.Throws<ViolationException>(
@@ -112,7 +112,7 @@ public sealed class ClusterTimeTests
         Assert.Equal("command-order", violation.Checker);
         Assert.Contains(text, violation.Message, StringComparison.Ordinal);
         Assert.Throws<ViolationException>(
-            () => order.Restored(EntryAt(4, 11) with { Restore = new(RestoreVerb.Commit) { SavedIndex = new(204) } }));
+            () => order.CheckRestore(EntryAt(4, 11) with { Restore = new(RestoreVerb.Commit) { SavedIndex = new(204) } }));
     }
 
     private static AppliedEntry EntryAt(ulong index, int seconds) =>

@@ -1,4 +1,4 @@
-using RaftSim.Simulation.Folders;
+using RaftSim.Simulation.Directories;
 
 namespace RaftSim.Simulation.Tests.Machines;
 

@@ -25,7 +25,7 @@ public sealed class FatalCommandTests
                 FatalCommand = _fatal,
             });
             world.Run(Duration.Seconds(20)).RequireSuccess();
-            hasSkipped |= world.Checkers.Skips.HasChecked;
+            hasSkipped |= world.Checkers.Find<SkipConsistency>()!.HasChecked;
         }
 
         Assert.True(hasSkipped);
@@ -45,7 +45,7 @@ public sealed class FatalCommandTests
                 ThrowsPerMille = 30,
             });
             world.Run(Duration.Seconds(20)).RequireSuccess();
-            hasChecked |= world.Checkers.Skips.HasChecked;
+            hasChecked |= world.Checkers.Find<SkipConsistency>()!.HasChecked;
         }
 
         Assert.True(hasChecked);

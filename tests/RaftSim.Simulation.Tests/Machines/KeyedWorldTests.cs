@@ -54,7 +54,7 @@ public sealed class KeyedWorldTests
         ProposeRequest request = new(new byte[] { 1 }) { Key = new("a") };
         world.Request(world.Leader!.Value, request);
         world.RunFor(Duration.Seconds(5));
-        world.Calls.TamperReply = static (_, _) => new ErrorReply(ServerErrorKind.AlreadyApplied, "");
+        world.Parts.Calls.TamperReply = static (_, _) => new ErrorReply(ServerErrorKind.AlreadyApplied, "");
 
         world.Request(world.Leader!.Value, request with { });
 

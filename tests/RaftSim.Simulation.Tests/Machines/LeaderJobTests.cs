@@ -1,6 +1,7 @@
 using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Ending;
 using RaftSim.Simulation.Tests.Checkers;
 
 namespace RaftSim.Simulation.Tests.Machines;
@@ -29,7 +30,7 @@ public sealed class LeaderJobTests
     {
         (SimWorld world, int leader, ulong number) = Running(hasLeases);
         world.Isolate(leader);
-        Assert.True(world.RunUntil(() => world.Checkers.Jobs!.FencingTokenOf(leader) is null, Duration.Milliseconds(820)));
+        Assert.True(world.RunUntil(() => world.Parts.Jobs!.FencingTokenOf(leader) is null, Duration.Milliseconds(820)));
         Assert.True(NextNumber(world, other => other != leader) > number);
     }
 
@@ -40,7 +41,7 @@ public sealed class LeaderJobTests
         (SimWorld world, int leader, ulong number) = Running();
         Term term = world.Status(leader).Term;
         world.Pause(leader, Duration.Milliseconds(850));
-        Assert.True(world.RunUntil(() => world.Checkers.Jobs!.FencingTokenOf(leader) is null, Duration.Milliseconds(851)));
+        Assert.True(world.RunUntil(() => world.Parts.Jobs!.FencingTokenOf(leader) is null, Duration.Milliseconds(851)));
         Assert.True(NextNumber(world, server => server == leader) > number);
         Assert.Equal(term, world.Status(leader).Term);
     }
@@ -50,7 +51,7 @@ public sealed class LeaderJobTests
     {
         (SimWorld world, int leader, ulong number) = Running();
         world.Isolate((leader + 1) % 3);
-        Assert.False(world.RunUntil(() => world.Checkers.Jobs!.FencingTokenOf(leader) != number, Duration.Seconds(5)));
+        Assert.False(world.RunUntil(() => world.Parts.Jobs!.FencingTokenOf(leader) != number, Duration.Seconds(5)));
     }
 
     // The command of a paused job is applied after those of its successor, so a state machine has to check the fencing token.
@@ -73,7 +74,8 @@ public sealed class LeaderJobTests
     {
         SimWorld world = new(1, 3, new() { LeaderJob = _ => [], ApplyMean = Duration.Seconds(86_400) });
         world.Propose(0, new byte[1]);
-        SimulationFailedException failure = Assert.Throws<SimulationFailedException>(world.Checkers.Jobs!.RequireRunning);
+        SimulationFailedException failure =
+            Assert.Throws<SimulationFailedException>(() => LeaderJobCheck.Require(world.Parts, world.Parts.Jobs!));
         Assert.Contains("no leader runs its job", failure.Message, StringComparison.Ordinal);
     }
 
@@ -92,9 +94,9 @@ public sealed class LeaderJobTests
     {
         Forge server = new(0);
         CommitHistory history = new();
-        history.Observe(server.Commit(new UserCommand(new byte[1]) { Id = default, Time = default }));
-        history.Observe(server.Commit(new TickCommand { Id = default, Time = default }));
-        history.Observe(server.Say(append: [Forge.Entry(3, 2)], commit: 3));
+        history.Record(server.Commit(new UserCommand(new byte[1]) { Id = default, Time = default }));
+        history.Record(server.Commit(new TickCommand { Id = default, Time = default }));
+        history.Record(server.Say(append: [Forge.Entry(3, 2)], commit: 3));
         RaftStatus leads = server.Say(term: 1, role: RaftRole.Leader).Now with { HandedOut = new(3) };
         Duration second = Duration.Seconds(1);
         JobObservation good =
@@ -160,6 +162,6 @@ public sealed class LeaderJobTests
         Assert.True(world.RunUntil(() => Number() is not null, _soon));
         return Number()!.Value;
 
-        ulong? Number() => Enumerable.Range(0, 3).Where(isAmong).Max(world.Checkers.Jobs!.FencingTokenOf);
+        ulong? Number() => Enumerable.Range(0, 3).Where(isAmong).Max(world.Parts.Jobs!.FencingTokenOf);
     }
 }

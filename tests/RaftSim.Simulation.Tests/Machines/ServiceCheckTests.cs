@@ -16,11 +16,11 @@ public sealed class ServiceCheckTests
     public void Default_worlds_use_every_service()
     {
         SimWorld[] worlds = [.. Enumerable.Range(1, 100).Select(static seed => SimWorld.Swarm((ulong)seed))];
-        TallyMachine[] machines = [.. worlds.Select(static world => world.Versions.Validator).OfType<TallyMachine>()];
+        TallyMachine[] machines = [.. worlds.Select(static world => world.Parts.Versions.Validator).OfType<TallyMachine>()];
         AssertEach(
             Enum.GetValues<TallyFeatures>().Skip(1),
             feature => Assert.Contains(machines, machine => machine.Services.Has(feature)));
-        Assert.Contains(worlds, static world => world.Checkers.Jobs is not null);
+        Assert.Contains(worlds, static world => world.Parts.Jobs is not null);
         Assert.Equal(
             4, worlds.SelectMany(static world => world.Checkers.All.OfType<ServiceCheck>()).DistinctBy(one => one.Name).Count());
     }
@@ -100,10 +100,10 @@ public sealed class ServiceCheckTests
             [
                 check switch
                 {
-                    "wakes" => new AlarmCheck(one),
-                    "watches" => new EventBufferCheck(one, isByBytes: false),
-                    "same-skips" => new SkipCheck(one, new Prng(1)),
-                    _ => new DivergenceCheck(one, new Prng(1)),
+                    "wakes" => new AlarmCheck(one.Parts),
+                    "watches" => new EventBufferCheck(one.Parts, isByBytes: false),
+                    "same-skips" => new SkipCheck(one.Parts, new Prng(1)),
+                    _ => new DivergenceCheck(one.Parts, one.Checkers.Find<Checksums>()!, new Prng(1)),
                 },
             ],
         });

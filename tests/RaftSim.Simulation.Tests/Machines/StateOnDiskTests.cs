@@ -80,7 +80,8 @@ public sealed class StateOnDiskTests
     {
         SimWorld world = new(seed: 1, servers: 3, new SimOptions
         {
-            StateMachine = () => new DiskTallyMachine(Duration.Zero), Profile = Profile.RecordOnly,
+            StateMachine = () => new DiskTallyMachine(Duration.Zero),
+            BuiltInCheckers = static made => new BuiltInCheckers(made.Parts).Basic(),
         });
         int leader = world.AwaitLeader(), follower = world.Next(leader);
         world.RunFor(Duration.Seconds(3));
@@ -170,7 +171,7 @@ public sealed class StateOnDiskTests
     [Fact]
     public void Needless_work_and_lost_sessions_are_violations()
     {
-        StatesOnDisk checker = new(new SimWorld(seed: 1));
+        StatesOnDisk checker = new(new AppliedRestores());
         checker.Opened(0, new(5), default);
         checker.Persisted(0, new(9), new(Sessions: 2, default));
 

@@ -72,7 +72,12 @@ internal abstract class ScriptedCluster(Prng random, Duration answersWithin) : I
     public void Forbid(Func<bool> condition, Duration span, string what) =>
         Assert.False(World.RunUntil(condition, span), what);
 
-    /// <summary>Creates the world. Its profile leaves all but commits and elections to the script.</summary>
-    protected void Create(int servers, SimOptions options, Profile profile = Profile.RecordOnly) =>
-        World = new(random.NextUInt64(), servers, options with { Profile = profile, CheckersOf = _ => [this] });
+    /// <summary>Creates the world. The script checks all but commits and elections, and those too if it may split.</summary>
+    protected void Create(int servers, SimOptions options, bool mayFormSeveralClusters = false) =>
+        World = new(random.NextUInt64(), servers, options with
+        {
+            BuiltInCheckers = world => mayFormSeveralClusters ? [] : new BuiltInCheckers(world.Parts).Basic(),
+            CheckersOf = _ => [this],
+            HashesContents = false,
+        });
 }

@@ -82,7 +82,7 @@ internal sealed class StateCoverageRig
     public void Answer(int server, ServerRequest request, ServerReply reply) =>
         _coverage.Replied(new ReplyObservation(server, request, reply));
 
-    public void End() => _coverage.Ended(0, SimWorld.UnknownStatus, new ReplicaLog());
+    public void End() => _coverage.Ended(0, SharedStatus.Unknown.Value, new ReplicaLog());
 
     public static ProposeRequest Command(string text) => new(Encoding.UTF8.GetBytes($"1/{text}"));
 

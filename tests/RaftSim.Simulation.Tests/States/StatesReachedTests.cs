@@ -1,3 +1,5 @@
+using RaftSim.Verification.Campaigns;
+
 namespace RaftSim.Simulation.Tests.States;
 
 /// <summary>Tests the catalogue of states: as a set, as a page, and as a requirement for campaigns.</summary>
@@ -24,11 +26,11 @@ public sealed class StatesReachedTests
         }
 
         Duration minute = Duration.Seconds(60);
-        Assert.Equal([StatesReached.All[0]], reached.OwedBy(2_000, FaultPlan.All, minute));
-        Assert.Empty(reached.With(StatesReached.All[0]).OwedBy(2_000, FaultPlan.All, minute));
-        Assert.Empty(reached.OwedBy(1_999, FaultPlan.All, minute));
-        Assert.Empty(reached.OwedBy(2_000, FaultPlan.Of(FaultKind.Crash), minute));
-        Assert.Empty(reached.OwedBy(2_000, FaultPlan.All, Duration.Seconds(59)));
+        Assert.Equal([StatesReached.All[0]], CampaignChecks.MissingStates(reached, 2_000, FaultPlan.All, minute));
+        Assert.Empty(CampaignChecks.MissingStates(reached.With(StatesReached.All[0]), 2_000, FaultPlan.All, minute));
+        Assert.Empty(CampaignChecks.MissingStates(reached, 1_999, FaultPlan.All, minute));
+        Assert.Empty(CampaignChecks.MissingStates(reached, 2_000, FaultPlan.Of(FaultKind.Crash), minute));
+        Assert.Empty(CampaignChecks.MissingStates(reached, 2_000, FaultPlan.All, Duration.Seconds(59)));
     }
 
     // A few worlds reach most of the catalogue, which shows that the world reports to the detector.

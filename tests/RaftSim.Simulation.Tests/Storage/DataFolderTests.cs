@@ -47,7 +47,7 @@ public sealed class DataFolderTests
         FileId segment = whole.Files.Keys.First();
         beheaded.Files[segment] = whole.Files[segment][1..];
 
-        CorruptionCheck check = new(_world);
+        CorruptionCheck check = new(_world.Parts);
         Assert.Equal("damage-noticed", check.Name);
         Assert.Null(check.Evaluate(whole, whole));
         Assert.Null(check.Evaluate(whole, beheaded));

@@ -64,7 +64,7 @@ public sealed class AddressTests
             !hasLog && to == 2 && envelope.Message.Raft is { Kind: RaftMessageKind.Append } ? Verdict.Drop : Verdict.Keep;
         world.AwaitLeader();
         world.RunFor(Duration.Seconds(1));
-        FaultBudget budget = new(world, ignoresSuspects: false);
+        FaultBudget budget = new(world.Parts, ignoresSuspects: false);
         Assert.True(budget.IsRecoverable(0, 1, 2));
 
         world.Wipe(1);
@@ -84,7 +84,7 @@ public sealed class AddressTests
         int[] all = [0, 1, 2, 3, 4];
         ServerId absent = world.Status(4).Self;
         Array.ForEach(all, world.Kill);
-        world.Addresses.Move(all, [world.AddressOf(4), .. all[..3].Select(world.AddressOf), world.Addresses.NewAddress()]);
+        world.Parts.Addresses.Move(all, [world.AddressOf(4), .. all[..3].Select(world.AddressOf), world.Parts.Addresses.NewAddress()]);
         Array.ForEach(all[..4], world.Restart);
         int leader = world.AwaitLeader();
         SortedSet<ServerId> failed = [];
@@ -188,7 +188,7 @@ public sealed class AddressTests
         };
 
         world.Kill(mover);
-        world.Addresses.Move([mover], [first]);
+        world.Parts.Addresses.Move([mover], [first]);
         world.Restart(mover);
         world.Await(() => IsAtAddress(world, leader, mover), "the server at its first address");
         Assert.False(isReported);
@@ -215,7 +215,7 @@ public sealed class AddressTests
         Assert.Empty(receivers);
 
         world.Kill(2);
-        world.Addresses.Move([2], [old]);
+        world.Parts.Addresses.Move([2], [old]);
         world.Restart(2);
         world.RunFor(Duration.Seconds(2));
         Assert.NotEmpty(receivers);

@@ -121,7 +121,7 @@ public sealed class BrokenWorldTests
         SimWorld world = SimWorld.Swarm(605, 3, FaultPlan.None);
         world.Network.Options = LinkOptions.Calm with { DropPerMille = 1_000 };
         world.RunFor(Duration.Seconds(5));
-        SimulationFailedException failure = Assert.Throws<SimulationFailedException>(() => new Liveness(world).Check());
+        SimulationFailedException failure = Assert.Throws<SimulationFailedException>(() => world.Runner.NewLiveness().Check());
         Assert.Equal("liveness", failure.Result!.Violation!.Checker);
         Assert.Contains("no leader", failure.Message, StringComparison.Ordinal);
         Assert.Contains("s2 Follower term 0", failure.Message, StringComparison.Ordinal);

@@ -75,7 +75,7 @@ public sealed class FormingTests
     public void Faults_do_not_empty_all_servers_of_a_list()
     {
         SimWorld world = WorldWithEmptyFollowers();
-        FaultBudget budget = new(world, ignoresSuspects: true);
+        FaultBudget budget = new(world.Parts, ignoresSuspects: true);
         Assert.True(budget.CanLoseDisk(4));
         Assert.False(budget.CanLoseDisk(0));
 

@@ -24,7 +24,7 @@ public sealed class InstallationTests
     public void The_volume_of_a_fixed_id_returns_after_an_empty_successor_unless_it_was_removed(bool isRemoved)
     {
         InstalledCluster cluster = new(new(7), servers: 3);
-        SimWorld world = cluster.World;
+        World world = cluster.World;
         world.Kill(2);
         world.At(2).Disk.Wipe();
         world.At(2).Options = world.At(2).Options with { Id = new("fixed") };
@@ -59,7 +59,7 @@ public sealed class InstallationTests
             InstalledCluster cluster = new(random, servers);
             story(cluster, random);
             Assert.True(cluster.IsComplete);
-            codes.AddRange(cluster.World.ServerEvents.Select(static one => one.Code));
+            codes.AddRange(cluster.World.History.Select(static one => one.Code));
         }
 
         return codes;

@@ -99,7 +99,7 @@ public sealed class JoiningTests
         int leader = world.AwaitLeader();
         Assert.False(world.Status(leader).Configuration.Contains(id));
 
-        world.Membership.ClearJoin(3);
+        world.Parts.Membership.ClearJoin(3);
         world.Restart(3);
         world.RunFor(Duration.Seconds(20));
         Assert.Null(world.SuffrageOf(3));
@@ -158,7 +158,7 @@ public sealed class JoiningTests
         Assert.Contains(late, static one => one.Envelope.Message.Body is Announcement { Intent: JoinIntent.Invites });
         foreach ((int to, Envelope envelope) in late)
         {
-            world.Loop.Submit(world.At(to), ServerInput.Received(envelope));
+            world.Parts.Loop.Submit(world.At(to), ServerInput.Received(envelope));
             world.RunFor(Duration.Milliseconds(200));
             Assert.Null(world.SuffrageOf(3));
         }
@@ -252,7 +252,7 @@ public sealed class JoiningTests
         SimRequest leave = world.Request(leaving, new LeaveRequest());
         world.Await(() => world.Members() == 1, "its removal");
         world.RunFor(Duration.Milliseconds(200));
-        world.Loop.Submit(world.At(leader), ServerInput.Received(whileEmpty[leaving]));
+        world.Parts.Loop.Submit(world.At(leader), ServerInput.Received(whileEmpty[leaving]));
         world.Await(() => world.SuffrageOf(leaving) == Suffrage.Voter, "its vote");
         world.Network.Rule = static (_, _, _) => Verdict.Keep;
 

@@ -70,8 +70,8 @@ public sealed class LeaderPriorityTests
     public void A_transfer_without_a_target_succeeds_if_its_first_choice_wins_during_the_second_attempt()
     {
         SimWorld world = Start("servers 5; leader-priority 3 s0; leader-priority 2 s2; leader-priority 1 s3");
-        world.Links.DelayLink(0, 2, Duration.Milliseconds(1100));
-        world.Links.DelayLink(0, 3, Duration.Milliseconds(300));
+        world.Parts.Links.DelayLink(0, 2, Duration.Milliseconds(1100));
+        world.Parts.Links.DelayLink(0, 3, Duration.Milliseconds(300));
 
         TransferLeadershipReply reply = world.Ask<TransferLeadershipReply>(0, new TransferLeadershipRequest(null, null));
 
@@ -88,7 +88,7 @@ public sealed class LeaderPriorityTests
         int SuccessorWith(int far)
         {
             SimWorld world = Start("servers 3; leader-priority 1 s2", seed);
-            world.Links.DelayLink(2, far, Duration.Milliseconds(5));
+            world.Parts.Links.DelayLink(2, far, Duration.Milliseconds(5));
             world.RunFor(Duration.Seconds(1));
             world.Shutdown(2);
             world.Await(() => world.Leader is 0 or 1, "a successor");

@@ -311,7 +311,7 @@ public sealed class MembershipTests
         world.RunFor(Duration.Seconds(8));
 
         Assert.Equal((leader, 3), (world.Leader, world.Members()));
-        MonoTime now = world.At(leader).TimeAt(world.Timeline.Now);
+        MonoTime now = world.At(leader).TimeAt(world.Parts.Timeline.Now);
         Assert.Contains(
             world.Node(leader).Autopilot.Explain(now).Explanation.Events,
             static one => one.Text.Contains("only 1 of the resulting 2 voters respond", StringComparison.Ordinal));

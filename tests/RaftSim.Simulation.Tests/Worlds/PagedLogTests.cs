@@ -159,7 +159,7 @@ public sealed class PagedLogTests
         world.RunFor(Duration.Seconds(1));
         world.Propose(leader, _fatal);
         world.Propose(leader, new byte[MemoryBytes]);
-        Assert.True(world.RunUntil(() => world.Checkers.Skips.HasChecked, _patience));
+        Assert.True(world.RunUntil(() => world.Checkers.Find<SkipConsistency>()!.HasChecked, _patience));
 
         world.RunFor(Duration.Seconds(10));
         RestartAll(world);

@@ -3,6 +3,7 @@ using System.Text;
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Ending;
 
 namespace RaftSim.Simulation.Tests.Worlds;
@@ -61,14 +62,14 @@ public sealed class PlantedDefectTests
         int leader = world.AwaitLeader();
         if (!isLate)
         {
-            new FalseAlarmCheck(world).Check();
+            new FalseAlarmCheck(world.Parts).Check();
             return;
         }
 
         world.Network.Rule = (_, to, envelope) => to != leader && envelope.Message.Kind == ServerMessageKind.StatsReply
             ? Verdict.Drop
             : Verdict.Keep;
-        string why = FailureOf("false-alarms", new FalseAlarmCheck(world).Check);
+        string why = FailureOf("false-alarms", new FalseAlarmCheck(world.Parts).Check);
         Assert.StartsWith($"leadership moved from server {leader} ", why, StringComparison.Ordinal);
     }
 
@@ -95,7 +96,7 @@ public sealed class PlantedDefectTests
             world.RunFor(Duration.Milliseconds(millis));
             world.FillDisk(follower, isFull: false);
 
-            FalseAlarmCheck check = new(world);
+            FalseAlarmCheck check = new(world.Parts);
             check.Check();
 
             Assert.True(check.HasChecked);
@@ -109,7 +110,7 @@ public sealed class PlantedDefectTests
         world.AwaitLeader();
         for (int i = 0; i <= 100_001; i++)
         {
-            world.Timeline.Schedule(world.Now.Nanos, SimEventKind.Restart);
+            world.Parts.Timeline.Schedule(world.Now.Nanos, SimEventKind.Restart);
         }
 
         FailureOf("time-passes", () => world.RunFor(Duration.Seconds(1)));
@@ -122,7 +123,7 @@ public sealed class PlantedDefectTests
     {
         SimWorld world = new(seed: 624);
         int leader = world.AwaitLeader();
-        SessionClient client = new(world);
+        SessionClient client = new(world.Parts);
         Draw draw = Draw.Of(624, RandomStream.Workload);
         Act(1);
         Act(2);
@@ -208,7 +209,7 @@ public sealed class PlantedDefectTests
         SimWorld world = WithIdleAutopilot(isZones: checker == "one-voter-per-zone");
 
         // AutopilotLiveness would fail first.
-        world.Checkers.Health!.OnValidated = null;
+        world.Checkers.Find<HealthAccuracy>()!.OnValidated = null;
         Violation violation = Assert.IsType<Violation>(world.Run(Duration.Seconds(5)).Violation);
         Assert.Equal(checker, violation.Checker);
         Assert.Matches($"after all faults ended, .*{why}", violation.Explanation);
@@ -250,7 +251,7 @@ public sealed class PlantedDefectTests
         InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false },
     };
 
-    private static string LivenessFailure(SimWorld world) => FailureOf("liveness", new Liveness(world).Check);
+    private static string LivenessFailure(SimWorld world) => FailureOf("liveness", world.Runner.NewLiveness().Check);
 
     private static string FailureOf(string checker, Action action)
     {

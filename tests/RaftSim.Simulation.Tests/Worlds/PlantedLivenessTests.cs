@@ -92,7 +92,7 @@ public sealed class PlantedLivenessTests
 
     private static string LivenessFailure(SimWorld world)
     {
-        Violation violation = Assert.Throws<SimulationFailedException>(new Liveness(world).Check).Result!.Violation!;
+        Violation violation = Assert.Throws<SimulationFailedException>(world.Runner.NewLiveness().Check).Result!.Violation!;
         Assert.Equal("liveness", violation.Checker);
         return violation.Explanation;
     }

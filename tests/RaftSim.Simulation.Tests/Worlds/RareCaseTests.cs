@@ -1,6 +1,7 @@
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Ending;
 using RaftSim.Simulation.Faults;
 using RaftSim.Storage;
@@ -18,7 +19,7 @@ public sealed class RareCaseTests
     public void The_first_configuration_is_never_wiped()
     {
         SimWorld world = new(seed: 1);
-        FaultBudget budget = new(world, true);
+        FaultBudget budget = new(world.Parts, true);
         world.Await(() => world.Status(0).DurableIndex > LogIndex.Zero, "the first configuration");
         Assert.False(budget.CanLoseDisk(0));
         world.RunFor(Duration.Seconds(20));
@@ -122,10 +123,10 @@ public sealed class RareCaseTests
         long RestartFor(long most)
         {
             world.Kill(1);
-            long before = world.DiskOperations(1);
+            long before = world.Parts.Disks.DiskOperations(1);
             world.Restart(1);
-            world.Await(() => world.At(1).IsObserved || world.DiskOperations(1) - before == most, "a part of the start");
-            return world.DiskOperations(1) - before;
+            world.Await(() => world.At(1).IsObserved || world.Parts.Disks.DiskOperations(1) - before == most, "a part of the start");
+            return world.Parts.Disks.DiskOperations(1) - before;
         }
     }
 
@@ -178,10 +179,10 @@ public sealed class RareCaseTests
         SimWorld world = Settled();
         Assert.True(world.Status(0).Configuration.TryFind(new("s1"), out ConfiguredServer old));
         world.Kill(1);
-        world.Addresses.Move([1], [world.Addresses.NewAddress()]);
+        world.Parts.Addresses.Move([1], [world.Parts.Addresses.NewAddress()]);
         world.RunFor(Duration.Seconds(4));
 
-        world.Checkers.Contacts.RecordResponse(0, old.Id, old.Disk, old.Address);
+        world.Checkers.Find<Contacts>()!.RecordResponse(0, old.Id, old.Disk, old.Address);
 
         Assert.Throws<SimulationFailedException>(() => world.RunFor(Duration.Seconds(4)));
         Assert.Equal("health-truth", world.Result.Violation?.Checker);
@@ -228,7 +229,7 @@ public sealed class RareCaseTests
         DataDirectoryCopy whole = DataDirectoryCopy.Of(world.At(0)), corrupt = whole.Copy();
         corrupt.Files.Remove(Snapshots()[1]);
         Assert.NotNull(corrupt.Open(out _));
-        Assert.Null(new CorruptionCheck(world).Evaluate(whole, corrupt));
+        Assert.Null(new CorruptionCheck(world.Parts).Evaluate(whole, corrupt));
 
         FileId[] Snapshots() => [.. world.At(0).Disk.Files.Where(file => file.Name.EndsWith(".snap", StringComparison.Ordinal))];
     }
@@ -246,7 +247,7 @@ public sealed class RareCaseTests
         world.Restart(1);
         world.Await(() => Snapshots().Length == 2, "a received snapshot");
 
-        CorruptionCheck check = new(world);
+        CorruptionCheck check = new(world.Parts);
         DataDirectoryCopy acknowledged = new(Intact().Files, world.Status(1).Self) { DurableCommit = world.Status(0).Commit };
         Assert.Equal("the server starts without all that it had", check.Evaluate(acknowledged, WithoutNewer()));
         string? problem = null;

@@ -14,9 +14,10 @@ public sealed class RecoveryRunTests
     {
         SimWorld world = Formed();
         long events = world.Events;
+        RecoveredIndexes recoveries = new(world.Parts);
         for (ulong key = 1; key <= 8; key++)
         {
-            Assert.True(new RecoveryRun(world, new Draw(key)).TryRun(key % 2 == 0 ? [0] : [1, 3]));
+            Assert.True(new RecoveryRun(world.Parts, recoveries, new Draw(key)).TryRun(key % 2 == 0 ? [0] : [1, 3]));
         }
 
         Assert.Equal(events, world.Events);
@@ -28,7 +29,9 @@ public sealed class RecoveryRunTests
     {
         SimWorld world = new(seed: 2, servers: 1);
         world.AwaitLeader();
-        bool[] done = [.. Enumerable.Range(1, 12).Select(key => new RecoveryRun(world, new Draw((ulong)key)).TryRun([0]))];
+        RecoveredIndexes recoveries = new(world.Parts);
+        bool[] done =
+            [.. Enumerable.Range(1, 12).Select(key => new RecoveryRun(world.Parts, recoveries, new Draw((ulong)key)).TryRun([0]))];
         Assert.Contains(true, done);
         Assert.Contains(false, done);
     }
@@ -52,10 +55,11 @@ public sealed class RecoveryRunTests
         world.RunFor(Duration.Seconds(8));
         using StringWriter trace = new();
         world.Trace = trace;
+        RecoveredIndexes recoveries = new(world.Parts);
 
         for (ulong key = 1; key <= 6; key++)
         {
-            Assert.True(new RecoveryRun(world, new Draw(key)).TryRun([0]));
+            Assert.True(new RecoveryRun(world.Parts, recoveries, new Draw(key)).TryRun([0]));
         }
 
         string[] lines = trace.ToString().Split('\n');
@@ -74,8 +78,8 @@ public sealed class RecoveryRunTests
     public void A_wrong_plan_is_reported(string bug, string expected)
     {
         SimWorld world = Formed();
-        ViolationException violation =
-            Assert.Throws<ViolationException>(() => new RecoveryRun(world, new Draw(1)) { Plan = Plan }.TryRun([0]));
+        RecoveryRun run = new(world.Parts, new RecoveredIndexes(world.Parts), new Draw(1)) { Plan = Plan };
+        ViolationException violation = Assert.Throws<ViolationException>(() => run.TryRun([0]));
         Assert.Equal("recovery", violation.Checker);
         Assert.Contains(expected, violation.Message, StringComparison.Ordinal);
 
@@ -93,13 +97,14 @@ public sealed class RecoveryRunTests
     public void Two_recoveries_that_give_out_the_same_indexes_are_reported()
     {
         SimWorld world = Formed();
-        WallTime date = world.Checkers.Recoveries.Date;
+        RecoveredIndexes recoveries = new(world.Parts);
+        WallTime date = recoveries.Date;
         Assert.True(Recover());
 
         ViolationException violation = Assert.Throws<ViolationException>(() => Recover());
         Assert.Contains("but others have seen", violation.Message, StringComparison.Ordinal);
 
-        bool Recover() => new RecoveryRun(world, new Draw(1))
+        bool Recover() => new RecoveryRun(world.Parts, recoveries, new Draw(1))
         {
             Plan = (reading, listed, _, prng, out problem) => MembershipRecovery.Plan(reading, listed, date, prng, out problem),
         }.TryRun([0]);

@@ -18,7 +18,7 @@ public sealed class RestoreTests
         world.StartWorkload();
         world.RunFor(Duration.Seconds(5));
         int leader = world.Leader!.Value;
-        SimOperatorClient client = new(world, leader);
+        SimOperatorClient client = new(world.Parts, leader);
         SavedPartReply saved = client.Send<SavedPartReply>(new SaveSnapshotRequest(Stale: false));
         world.Kill((leader + 1) % 3);
         byte[] machine = Encoding.UTF8.GetBytes(saved.StateMachine);

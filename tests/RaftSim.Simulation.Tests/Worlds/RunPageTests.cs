@@ -29,7 +29,7 @@ public sealed partial class RunPageTests
     {
         const string Words = "</script><script>alert(\"1\" & '2')</script>\\ \u2028 \u00e9 \ud83d\ude00\n";
         SimWorld world = new(seed: 21) { Record = new RunRecord() };
-        world.Log(Words);
+        world.Parts.Log(Words);
         using StringWriter text = new();
         world.Record.WriteHtml(text);
         using JsonDocument data = JsonDocument.Parse(Data().Match(text.ToString()).Groups["json"].Value);

@@ -55,7 +55,7 @@ public sealed class RunRecordTests
         world.Admit();
         world.Await(() => world.IsUp(3) && world.Node(3).IsStarted, "the newcomer has started");
         Assert.Equal(["not started", "starting", "follower"], States(Read(world).GetProperty("lanes"), 3)[..3]);
-        world.Membership.Retire(3);
+        world.Parts.Membership.Retire(3);
         Assert.Equal("removed permanently", States(Read(world).GetProperty("lanes"), 3)[^1]);
     }
 
@@ -177,7 +177,7 @@ public sealed class RunRecordTests
         JsonElement injections = run.GetProperty("strikes");
         string[] names = [.. Column(injections, "name").Select(place => TextAt(run, place))];
         Assert.Equal(
-            world.Decisions!.Entries.Count(entry => entry.Decision.Kind is DecisionKind.Strike or DecisionKind.Blow),
+            world.Parts.Filter.Decisions!.Entries.Count(entry => entry.Decision.Kind is DecisionKind.Strike or DecisionKind.Blow),
             names.Length);
         Assert.Equal(["crash", "partition", "pause"], names.Distinct().Order(StringComparer.Ordinal));
         JsonElement notes = run.GetProperty("notes");

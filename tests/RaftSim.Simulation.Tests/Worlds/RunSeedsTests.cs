@@ -70,7 +70,7 @@ public sealed class RunSeedsTests : IDisposable
             world.Kill(2);
             for (int i = 0; i < 100; i++)
             {
-                world.History.Add(0, new(Server.ServerEventKind.Disk, $"event {i}"));
+                world.Parts.History.Add(0, new(Server.ServerEventKind.Disk, $"event {i}"));
             }
 
             Assert.Fail("the end");
@@ -127,7 +127,7 @@ public sealed class RunSeedsTests : IDisposable
     public void A_violation_fails_a_story_that_has_caught_it()
     {
         SimulationFailedException failure =
-            Fail(static world => Assert.Throws<SimulationFailedException>(() => world.Fail("planted", "on purpose")));
+            Fail(static world => Assert.Throws<SimulationFailedException>(() => world.Parts.Fail("planted", "on purpose")));
 
         Assert.StartsWith("seed 1: FAILED after 0s: planted: on purpose", failure.Message, StringComparison.Ordinal);
         Assert.IsType<SimulationFailedException>(failure.InnerException);

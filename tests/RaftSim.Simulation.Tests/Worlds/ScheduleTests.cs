@@ -148,7 +148,7 @@ public sealed class ScheduleTests
         {
             RemoveServerRequest request = new(null, cluster.AddressOf(server).Value);
             cluster.Budget.RecordRemoval(cluster.World.Request(cluster.Leader ?? 0, request));
-            cluster.World.Count(FaultKind.Remove);
+            cluster.World.Faults.Increment(FaultKind.Remove);
             run.Readmissions.Begin(server);
         });
 
@@ -183,13 +183,13 @@ public sealed class ScheduleTests
 
     private sealed class BudgetedCluster(ClusterSetup setup, Action<SimulationResult> finished) : SimulatedCluster(setup)
     {
-        public FaultBudget Budget => field ??= new(World, ignoresSuspects: false);
+        public FaultBudget Budget => field ??= new(World.Parts, ignoresSuspects: false);
 
         public override Task CheckConvergedAsync(ScheduleRun run)
         {
             run.Clients.Stop();
             World.Settle();
-            new Liveness(World).Check();
+            World.Runner.NewLiveness().Check();
             World.RequireLogs();
             finished(World.Result);
             return Task.CompletedTask;

@@ -31,16 +31,16 @@ public sealed class ServerEventListTests
         IReadOnlyList<SimServerEvent> events = world.ServerEvents;
         while (events.Count < 100_000)
         {
-            world.History.Add(0, new ServerEvent(ServerEventKind.Disk, "earlier"));
+            world.Parts.History.Add(0, new ServerEvent(ServerEventKind.Disk, "earlier"));
         }
 
         Assert.Equal(100_000, world.ServerEvents.Count);
-        world.History.Add(0, new ServerEvent(ServerEventKind.Disk, "latest"));
+        world.Parts.History.Add(0, new ServerEvent(ServerEventKind.Disk, "latest"));
 
         Assert.Throws<InvalidOperationException>(() => world.ServerEvents);
         Assert.Throws<InvalidOperationException>(() => events.Count);
         Assert.Throws<InvalidOperationException>(() => events[0]);
         Assert.Throws<InvalidOperationException>(() => events.Any(static one => one.Server == 1));
-        Assert.Matches("earlier.*\n.*latest", world.History.DescribeLatest(2));
+        Assert.Matches("earlier.*\n.*latest", world.Parts.History.DescribeLatest(2));
     }
 }

@@ -23,7 +23,7 @@ public sealed class StalledServerTests
         PauseWithOneResponseInFlight(world, leader);
         world.RunFor(Duration.Seconds(15));
         bool wasFailed = world.RunUntil(
-            () => world.Node(leader).Autopilot.GatherInputs(world.At(leader).TimeAt(world.Timeline.Now)).KnownServers
+            () => world.Node(leader).Autopilot.GatherInputs(world.At(leader).TimeAt(world.Parts.Timeline.Now)).KnownServers
                 .Any(static server => server.NodeStatus == NodeStatus.Failed), Duration.Seconds(5));
 
         Assert.False(wasFailed);

@@ -158,7 +158,7 @@ public sealed partial class StopRuleTests
         (SimWorld world, int[] order) = (cluster.World, cluster.LeaderFirst);
         cluster.Misrouted.Add((order[0], order[2]));
         world.CutLink(order[1], order[2]);
-        world.Clients.After(Duration.Milliseconds(400), world.Heal);
+        world.Parts.Clients.After(Duration.Milliseconds(400), world.Heal);
 
         StopVerdict verdict = Check(world, order[1], order[1]);
 
@@ -260,8 +260,8 @@ public sealed partial class StopRuleTests
             bool IsThis((int From, int To) pair) => pair.From == server && World.At(pair.To).Status.Self == peer;
             bool fails = Failing.Exists(IsThis) || (disk is not null && Misrouted.Exists(IsThis));
             PassedMisrouted.AddRange(fails ? [] : Misrouted.Where(IsThis));
-            World.Clients.After(
-                Latency, () => World.Clients.Hosts[server].Post(ServerInput.TrialCompleted(peer, fails ? "rejected" : "")));
+            World.Parts.Clients.After(
+                Latency, () => World.Parts.Clients.Hosts[server].Post(ServerInput.TrialCompleted(peer, fails ? "rejected" : "")));
         }
     }
 }

@@ -41,7 +41,7 @@ public sealed partial class StopRuleTests
                 HangStateMachine(world, faulty);
                 break;
             case "stopping":
-                world.Clients.Hosts[faulty].Post(ServerInput.StopAnnounced());
+                world.Parts.Clients.Hosts[faulty].Post(ServerInput.StopAnnounced());
                 break;
             case "no entries":
                 world.StallBulk(leader, faulty, isStalled: true);
@@ -99,8 +99,8 @@ public sealed partial class StopRuleTests
 
         AssertEach(Enumerable.Range(0, 9), pair => Assert.Equal(StopVerdictKind.Safe, Check(world, pair / 3, pair % 3).Kind));
 
-        void Write(int server) => world.Calls.CallAsClient(
-            server, new ProposeRequest("x"u8.ToArray()), _ => world.Clients.After(Duration.Milliseconds(1), () => Write(server)));
+        void Write(int server) => world.Parts.Calls.CallAsClient(
+            server, new ProposeRequest("x"u8.ToArray()), _ => world.Parts.Clients.After(Duration.Milliseconds(1), () => Write(server)));
     }
 
     [Fact]

@@ -59,7 +59,7 @@ public sealed class VerdictTests
         int wiped = world.Next(leader);
         TransferLeadershipRequest transfer = new(world.Status(world.Next(wiped)).Self.Value, null);
         world.Wipe(wiped);
-        world.Clients.After(_second * 300, () => world.Request(leader, transfer));
+        world.Parts.Clients.After(_second * 300, () => world.Request(leader, transfer));
 
         // The wiped server is admitted a whole failure timeout after the transfer.
         AssertRecoversAfter(world, 700);

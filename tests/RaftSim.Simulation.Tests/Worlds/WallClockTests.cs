@@ -15,7 +15,7 @@ public sealed class WallClockTests
         int leader = world.AwaitLeader();
         world.Await(() => Health(world, leader) is { Healthy: true }, "a healthy cluster");
         AutopilotState before = Health(world, leader)!;
-        world.Clocks.JumpWallClock(leader, Hour);
+        world.Parts.Clocks.JumpWallClock(leader, Hour);
         world.RunFor(Duration.Seconds(10));
 
         AutopilotState after = Health(world, leader)!;

@@ -27,22 +27,41 @@ internal readonly record struct LiveServerState(
 }
 
 /// <summary>
-/// Tracks the last response between each pair of servers, based on delivered messages, and when each leader was elected.
+/// Tracks the last response between each pair of servers, based on delivered messages, and when each leader was elected. It
+/// never reports a violation.
 /// </summary>
 /// <param name="viewOf">Returns the current state of a running server, by its number.</param>
 /// <param name="stateOf">
 /// Returns the state that a leader's autopilot would use at this moment. <see langword="null"/>: its latest state.
 /// </param>
-internal sealed class Contacts(Func<int, LiveServerState> viewOf, Func<int, AutopilotState?>? stateOf = null)
+internal sealed class Contacts(Func<int, LiveServerState> viewOf, Func<int, AutopilotState?>? stateOf = null) : IBuiltInChecker
 {
     private readonly PerServer<ResponseLog> _responses = new(_ => new ResponseLog());
     private readonly PerServer<(int Incarnation, Term Term, MonoTime Since)?> _leading = new(_ => null);
+
+    /// <inheritdoc/>
+    public string Name => "contacts";
+
+    /// <summary>Returns whether an address is that of a clone. Default: none is.</summary>
+    public Func<ServerAddress, bool> IsCloneAt { get; init; } = static _ => false;
 
     /// <summary>Returns the address at which a leader, by its number, expects a server. Default: the configured one.</summary>
     public Func<int, ConfiguredServer, ServerAddress> EffectiveAddress { get; init; } = static (_, server) => server.Address;
 
     /// <summary>Returns each server's prune delay, by its number; empty if none has one.</summary>
     public Func<IEnumerable<Duration>> PruneDelays { get; init; } = static () => [];
+
+    /// <inheritdoc/>
+    public void Subscribe(WorldListeners listeners)
+    {
+        listeners.InputTaken += (server, in input) =>
+        {
+            if (input.Kind == ServerInputKind.Received && server.Node is { IsStarted: true } node)
+            {
+                Deliver(server.Number, node, input.Envelope, IsCloneAt(input.Envelope.FromAddress));
+            }
+        };
+    }
 
     /// <summary>Returns the current state of a running server.</summary>
     public LiveServerState ViewOf(int server) => viewOf(server);

@@ -10,7 +10,7 @@ namespace RaftSim.Simulation.Checkers;
 /// the leader has heard from each server that it lists as alive; and all derived values follow the documented rules. Clients
 /// get a state that some leader held between request and reply. Source: docs/reference/AUTOPILOT.md.
 /// </summary>
-internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts) : IChecker
+internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts) : IBuiltInChecker
 {
     private readonly PerServer<StateHistory?> _histories = new(_ => null);
 
@@ -30,8 +30,21 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
+    /// <summary>Returns whether a number is that of a clone. Default: none is.</summary>
+    public Func<int, bool> IsClone { get; init; } = static _ => false;
+
     /// <summary>Receives each new state that passed the checks, unless the settings changed in the same step.</summary>
     public Action<ComputedState>? OnValidated { get; set; }
+
+    /// <inheritdoc/>
+    public void Subscribe(WorldListeners listeners)
+    {
+        listeners.StatsSent += RecordStats;
+        listeners.ClockJumped += OnClockJump;
+
+        // The autopilot state may have changed even if the Raft state has not.
+        listeners.SteppedWithoutChange += server => CheckLeader(server.Number, server.Status, server.Log);
+    }
 
     /// <summary>
     /// Returns since when a leader's states have shown a server as healthy; null if the latest one does not.
@@ -176,6 +189,17 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
 
         history.ReplaceState(state);
         SetCurrent(history, state);
+    }
+
+    // Records a server's actual stats at the time it reports them, regardless of the reported values.
+    private void RecordStats(SimServer server, MonoTime now)
+    {
+        RaftStatus status = server.Node!.Raft!.Status;
+        Duration contact = status.Role == RaftRole.Leader ? Duration.Zero : (now - status.LeaderContact) ?? new Duration(-1);
+        RecordStats(
+            status.Self,
+            new ServerStats(contact, status.LastTerm, status.LastIndex),
+            IsClone(server.Number) ? server.Options.Address : default);
     }
 
     private void RecordDepartures(int server, in RaftStatus status)

@@ -12,6 +12,9 @@ internal sealed record ServerMetadata(int Number, string Version, IReadOnlyDicti
     /// <summary>Returns the properties that a server has announced. They do not include its number.</summary>
     public static ServerMetadata Of(AutopilotServer announced) => new(0, announced.Version, announced.Meta);
 
+    /// <summary>Returns the actual properties of a server, independent of what the others have heard.</summary>
+    public static ServerMetadata Of(SimServer server) => new(server.Number, server.Options.Version, server.Options.Meta);
+
     /// <summary>Whether the server must never vote.</summary>
     public bool IsReadReplica => ReferenceRules.IsReadReplica(Meta);
 
@@ -29,7 +32,7 @@ internal sealed record ServerMetadata(int Number, string Version, IReadOnlyDicti
 /// Finds servers by any id that they ever had, and knows which of them are up. It never reports a violation.
 /// </summary>
 /// <param name="metadataOf">Returns the properties of a server, by its number.</param>
-internal sealed class ServerRegistry(Func<int, ServerMetadata> metadataOf) : IChecker
+internal sealed class ServerRegistry(Func<int, ServerMetadata> metadataOf) : IBuiltInChecker
 {
     private readonly Lookup<ServerId, int> _numbers = new();
 
@@ -38,6 +41,9 @@ internal sealed class ServerRegistry(Func<int, ServerMetadata> metadataOf) : ICh
 
     /// <inheritdoc/>
     public string Name => "registry";
+
+    /// <inheritdoc/>
+    public bool ObservesClones => false;
 
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Checkers;
 /// Compares the ACL records (tokens and policies) of every server, and every reply about them, with <see cref="AclRecordModel"/>.
 /// A read includes everything that was committed before it; a stale read includes everything that its server had applied.
 /// </summary>
-internal sealed class AclRecordChecker(SimWorld world, CommitHistory history) : IChecker
+internal sealed class AclRecordChecker(IReadOnlyWorld world, CommitHistory history) : IChecker
 {
     private readonly Lookup<ServerRequest, LogIndex> _lowerBounds = new(ReferenceEqualityComparer.Instance);
     private readonly Lookup<LogIndex, (string Write, bool IsDone)> _unreported = new();

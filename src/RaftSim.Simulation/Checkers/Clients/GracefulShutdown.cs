@@ -12,7 +12,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <param name="contacts">The last contacts of each server.</param>
 /// <param name="isAccepted">Returns whether a request has reached its server, and no longer waits for a batch.</param>
 internal sealed class GracefulShutdown(
-    SimWorld world, PerServer<LastContactTracker> contacts, Func<ulong, bool> isAccepted) : IReplyChecker
+    IReadOnlyWorld world, PerServer<LastContactTracker> contacts, Func<ulong, bool> isAccepted) : IReplyChecker
 {
     private readonly PerServer<PendingShutdown?> _shutdowns = new(_ => null);
 
@@ -57,7 +57,7 @@ internal sealed class GracefulShutdown(
     private string? ShutdownError(SimServer server, PendingShutdown shutdown, bool isStopping)
     {
         HasJudged = true;
-        MonoTime now = server.TimeAt(world.Timeline.Now);
+        MonoTime now = server.TimeAt(world.Now.Nanos);
         Duration timeout = server.Options.ElectionTimeout;
         if (now - shutdown.Since >= timeout)
         {
@@ -72,7 +72,7 @@ internal sealed class GracefulShutdown(
         // A server that records its stop serves nothing more.
         shutdown.IsRecording = server.Node!.IsRecordingStop;
         isStopping |= shutdown.IsRecording;
-        RaftStatus status = server.Node.Raft?.Status ?? SimWorld.UnknownStatus;
+        RaftStatus status = server.Node.Raft?.Status ?? SharedStatus.Unknown.Value;
         bool leads = status.Role == RaftRole.Leader;
         if (leads && shutdown.LeaderTerm != status.Term)
         {

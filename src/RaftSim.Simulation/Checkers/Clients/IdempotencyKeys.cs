@@ -9,7 +9,7 @@ namespace RaftSim.Simulation.Checkers;
 /// applied at most once while its key is live. A reply is the outcome of an entry that followed its request. A call never reports
 /// "no effect" after an attempt that may have had one.
 /// </summary>
-internal sealed class IdempotencyKeys(CommandOrder order) : IChecker
+internal sealed class IdempotencyKeys(AppliedRestores restores) : IBuiltInChecker
 {
     private readonly KeyModel _model = new();
     private readonly Lookup<LogIndex, ApplyResult> _expected = new();
@@ -29,6 +29,14 @@ internal sealed class IdempotencyKeys(CommandOrder order) : IChecker
 
     /// <inheritdoc cref="StateMachineSafety.ResultsMayDiffer"/>
     public bool ResultsMayDiffer { get; set; }
+
+    /// <inheritdoc/>
+    public void Subscribe(WorldListeners listeners)
+    {
+        listeners.EntryApplied += (server, in entry, in result) => HandleApplied(server.Number, entry, result);
+        listeners.KeyedCallEnded += CheckCall;
+        listeners.Diverged += _ => ResultsMayDiffer = true;
+    }
 
     /// <summary>Checks any entry that a server has passed to its state machine.</summary>
     public void HandleApplied(int server, in AppliedEntry entry, in ApplyResult result)
@@ -131,7 +139,7 @@ internal sealed class IdempotencyKeys(CommandOrder order) : IChecker
     {
         (CommandReply done, ApplyOutcome.Applied) => done.Index == outcome.Index && Same(done.Result, outcome.Result),
         (CommandReply done, ApplyOutcome.Repeated) =>
-            done.Index == order.ToLogIndex(outcome.RepeatOf) && Same(done.Result, outcome.Result),
+            done.Index == restores.ToLogIndex(outcome.RepeatOf) && Same(done.Result, outcome.Result),
         (ErrorReply { Kind: ServerErrorKind.KeyReused }, ApplyOutcome.KeyReused or ApplyOutcome.SkippedKeyReused) => true,
         (ErrorReply { Kind: ServerErrorKind.AlreadyApplied }, ApplyOutcome.ResultNotKept) => true,
         (ErrorReply { Reason: ReasonCode.CommandSkipped }, ApplyOutcome.Skipped) => true,

@@ -10,7 +10,7 @@ namespace RaftSim.Simulation.Checkers;
 /// index must lie between request and reply, and the result must be the one at this index. A command with an unknown outcome
 /// is applied at most once, a rejected one never. Source: Herlihy and Wing, 1990; dissertation §6.3, §6.4.
 /// </summary>
-internal sealed class Linearizability(CommitHistory history, LastObservedIndex observed) : IChecker
+internal sealed class Linearizability(CommitHistory history, LastObservedIndex observed) : IBuiltInChecker
 {
     // For each request, the highest index that any client had observed when the request was made.
     private readonly Lookup<ServerRequest, LogIndex> _calls = new(ReferenceEqualityComparer.Instance);
@@ -38,6 +38,9 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
     /// Whether the state machines are <see cref="TallyMachine"/>, whose results the checker can calculate.
     /// </summary>
     public bool KnowsResults { get; set; }
+
+    /// <inheritdoc/>
+    public void Subscribe(WorldListeners listeners) => listeners.Diverged += _ => ResultsMayDiffer = true;
 
     /// <inheritdoc/>
     public void Requested(int server, ServerRequest request)

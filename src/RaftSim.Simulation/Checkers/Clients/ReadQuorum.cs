@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Checkers;
 /// confirms by sending any message after the query began, or by a lease promise that lasted until then, in true time. An
 /// unconfirmed read is rarely stale, so this checks the confirmation itself, not only the result.
 /// </summary>
-internal sealed class ReadQuorum(SimWorld world) : IChecker
+internal sealed class ReadQuorum(IReadOnlyWorld world) : IChecker
 {
     // The true time up to which each server has confirmed the leader.
     private readonly PerServer<long> _confirmedUntil = new(_ => -1);

@@ -11,7 +11,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <see cref="OperatorReplyChecker"/> checks that a reported removal was committed.
 /// </summary>
 internal sealed class RemovalReplyChecker(
-    SimWorld world, CommitHistory history, PerServer<LastContactTracker> contacts) : IReplyChecker
+    IReadOnlyWorld world, CommitHistory history, PerServer<LastContactTracker> contacts) : IReplyChecker
 {
     // The requests that servers may be serving, and the client requests that are not known to be rejected.
     private readonly List<TrackedCall> _open = [];

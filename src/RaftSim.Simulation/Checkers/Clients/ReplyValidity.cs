@@ -10,12 +10,13 @@ namespace RaftSim.Simulation.Checkers;
 /// the rest. A reply is checked when it is produced, because the cause of a rejection may no longer hold when the client
 /// receives it.
 /// </summary>
-internal sealed class ReplyValidity : IChecker
+internal sealed class ReplyValidity : IBuiltInChecker
 {
     // A leader also limits its pending bytes, to about this many maximum-size commands.
     private const int FullSizeCommandsMax = 1_000;
 
-    private readonly SimWorld _world;
+    private readonly IReadOnlyWorld _world;
+    private readonly IdempotencyKeys _keys;
     private readonly PerServer<LastContactTracker> _contacts = new(_ => new LastContactTracker());
     private readonly PerServer<Lookup<(CommandId, Term), TrackedCall>> _forwarded = new(_ => new());
     private readonly Lookup<ulong, TrackedCall> _calls = new();
@@ -31,9 +32,10 @@ internal sealed class ReplyValidity : IChecker
     // all clients.
     private ViolationException? _violation;
 
-    public ReplyValidity(SimWorld world, CommitHistory history, SettingsHistory settings)
+    public ReplyValidity(IReadOnlyWorld world, CommitHistory history, SettingsHistory settings, IdempotencyKeys keys)
     {
         _world = world;
+        _keys = keys;
         _shutdown = new GracefulShutdown(world, _contacts, _calls.Contains);
         _waits = new WaitReplyChecker(history);
         ReplyCheckers =
@@ -57,13 +59,22 @@ internal sealed class ReplyValidity : IChecker
     /// <summary>The per-kind reply checkers. The world must register them like all other checkers.</summary>
     public IReadOnlyList<IReplyChecker> ReplyCheckers { get; }
 
+    /// <inheritdoc/>
+    public void Subscribe(WorldListeners listeners)
+    {
+        listeners.InputTaken += OnInput;
+        listeners.Replying += OnReply;
+        listeners.SendAttempted += OnSendAttempt;
+        listeners.Stepped += AfterStep;
+    }
+
     /// <summary>Returns the cases covered so far for a request kind.</summary>
     public RequestCoverage CoverageOf(RequestKind kind) => _kinds[kind].Coverage;
 
     /// <summary>Called for each input of a server, before its step.</summary>
     public void OnInput(SimServer server, in ServerInput input)
     {
-        MonoTime now = server.TimeAt(_world.Timeline.Now);
+        MonoTime now = server.TimeAt(_world.Now.Nanos);
         switch (input.Kind)
         {
             case ServerInputKind.Received:
@@ -93,9 +104,10 @@ internal sealed class ReplyValidity : IChecker
     /// <summary>
     /// Checks the reply to a forwarded write even if the transport refuses it. A duplicate gets it again, when its cause is gone.
     /// </summary>
-    public void OnReplyAttempt(int server, ForwardedReply response)
+    public void OnSendAttempt(int server, in Envelope envelope)
     {
-        if (_forwarded[server].TryFind((response.Command, response.Term), out TrackedCall call)
+        if (envelope.Message.Kind == ServerMessageKind.ForwardReply && envelope.Message.Body is ForwardedReply response
+            && _forwarded[server].TryFind((response.Command, response.Term), out TrackedCall call)
             && ReferenceRules.IsNonIdempotent(call.Request))
         {
             CheckReply(call, response.Reply);
@@ -142,7 +154,7 @@ internal sealed class ReplyValidity : IChecker
         if (observation.BecameLeader)
         {
             _contacts[observation.Server].LeaderTerm =
-                (observation.Now.Term, _world.At(observation.Server).TimeAt(_world.Timeline.Now));
+                (observation.Now.Term, _world.At(observation.Server).TimeAt(_world.Now.Nanos));
         }
     }
 
@@ -273,7 +285,7 @@ internal sealed class ReplyValidity : IChecker
                 || (_world.Options.UndoesCommands && !now.Configuration.Contains(now.Self))),
 
             // The limits on open sessions and waiting requests cannot be reached with fewer requests.
-            ServerErrorKind.Busy => _world.Requests.Count >= Limits.SessionsMax || _world.Checkers.Keys!.WasFull(call.Request)
+            ServerErrorKind.Busy => _world.Requests.Count >= Limits.SessionsMax || _keys.WasFull(call.Request)
                 || (call.Kind.IsWrite && (call.IsExpired || HasBacklog(call.Server, now))),
 
             // The first key waits for the version of every member.
@@ -287,7 +299,7 @@ internal sealed class ReplyValidity : IChecker
     {
         QueryRequest => _world.HasUserMachine,
         ProposeRequest propose => _world.HasUserMachine
-            || !KnownCommands.Accepts(_world.Versions.Validator, propose.Payload)
+            || !CommandValidation.Accepts(_world.Validator, propose.Payload)
             || _world.Options.UpgradedStateMachine is not null,
         _ => false,
     };

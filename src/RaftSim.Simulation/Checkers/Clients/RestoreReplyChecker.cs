@@ -9,7 +9,7 @@ namespace RaftSim.Simulation.Checkers;
 /// committed. A leader drops a restore after it has been idle for 30 s, and no sooner. Source: docs/internals/STORAGE.md,
 /// "Restoring".
 /// </summary>
-internal sealed class RestoreReplyChecker(SimWorld world, CommitHistory history, SnapshotSaveChecker saves) : IChecker
+internal sealed class RestoreReplyChecker(IReadOnlyWorld world, CommitHistory history, SnapshotSaveChecker saves) : IChecker
 {
     // Lower and upper bounds, in true time, for 30 s on a server's clock.
     private static readonly Duration _idleTimeoutMin = Duration.Seconds(24);

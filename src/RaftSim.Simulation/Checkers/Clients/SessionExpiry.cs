@@ -5,24 +5,33 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>
 /// Checks that a session that its client has not closed expires only after it has been idle for its whole lifetime.
 /// </summary>
-/// <param name="lifetime">The lifetime of the session.</param>
 /// <param name="driftPpmMax">How much faster than true time a clock may run.</param>
-internal sealed class SessionExpiry(Duration lifetime, int driftPpmMax)
+internal sealed class SessionExpiry(int driftPpmMax) : IBuiltInChecker
 {
-    public const string Name = "sessions-last";
+    private readonly Lookup<SimSession, MonoTime> _usedAt = new();
 
-    private MonoTime _usedAt;
+    /// <inheritdoc/>
+    public string Name => "sessions-last";
 
-    /// <summary>Checks the reply to an attempt that began at <paramref name="requestedAt"/>.</summary>
-    public void CheckReply(ServerReply reply, MonoTime requestedAt, MonoTime now)
+    /// <inheritdoc/>
+    public bool? HasJudged { get; private set; } = false;
+
+    /// <inheritdoc/>
+    public void Subscribe(WorldListeners listeners) => listeners.SessionReplied += CheckReply;
+
+    private void CheckReply(SimSession session, ServerReply reply, MonoTime requestedAt)
     {
+        HasJudged |= reply is CommandReply or DoneReply;
+        _ = _usedAt.TryFind(session, out MonoTime usedAt);
         if (reply is not ErrorReply)
         {
-            _usedAt = MonoTime.Max(_usedAt, requestedAt);
+            _usedAt[session] = MonoTime.Max(usedAt, requestedAt);
+            return;
         }
 
         // Session time passes no faster than the fastest of the clocks.
-        Duration idle = now - _usedAt;
+        Duration idle = session.Now - usedAt;
+        Duration lifetime = session.Lifetime;
         if (reply is ErrorReply { Kind: ServerErrorKind.SessionGone }
             && (Int128)idle.Nanos * (1_000_000 + driftPpmMax) <= (Int128)lifetime.Nanos * 1_000_000)
         {

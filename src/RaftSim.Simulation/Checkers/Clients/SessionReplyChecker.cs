@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Checkers;
 /// lifetime, and it evicts the sequence numbers below the oldest open one. Every reply must be the outcome of an entry that
 /// was committed after the request, and only commands of open sessions are applied. Source: dissertation §6.3.
 /// </summary>
-internal sealed class SessionReplyChecker(SimWorld world, CommitHistory history) : IReplyChecker
+internal sealed class SessionReplyChecker(IReadOnlyWorld world, CommitHistory history) : IReplyChecker
 {
     private readonly Lookup<LogIndex, Session> _sessions = new();
 
@@ -67,7 +67,7 @@ internal sealed class SessionReplyChecker(SimWorld world, CommitHistory history)
             _entries.TryFind((verb, target, reason), out LogIndex index) && index > call.Committed;
     }
 
-    private bool TryFind(LogIndex id, out Session session) => _sessions.TryFind(world.Checkers.Order.OpeningOf(id), out session);
+    private bool TryFind(LogIndex id, out Session session) => _sessions.TryFind(world.Restores.OpeningOf(id), out session);
 
     private void Replay()
     {

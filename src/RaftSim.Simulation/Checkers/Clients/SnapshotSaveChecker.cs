@@ -11,8 +11,8 @@ namespace RaftSim.Simulation.Checkers;
 /// its four latest snapshot exports for 30 s after their last use, and no others.
 /// </summary>
 internal sealed class SnapshotSaveChecker(
-    SimWorld world, CommitHistory history, SettingsHistory settings, AclRecordChecker records,
-        Linearizability linearizability) : IChecker
+    IReadOnlyWorld world, CommitHistory history, SettingsHistory settings, AclRecordChecker records,
+        Linearizability linearizability) : IBuiltInChecker
 {
     private const int ExportsMax = 4;
 
@@ -36,6 +36,13 @@ internal sealed class SnapshotSaveChecker(
 
     /// <summary>The states that were saved completely.</summary>
     public IReadOnlyList<byte[]> Completed => _completed;
+
+    /// <inheritdoc/>
+    public void Subscribe(WorldListeners listeners)
+    {
+        listeners.SnapshotOpSubmitted += (server, in op) => RecordOp(server.Number, op, isDone: false);
+        listeners.SnapshotOpBegun += (server, in op) => RecordOp(server.Number, op, isDone: true);
+    }
 
     /// <summary>Records an operation that a server submits to its apply stage, or that the stage has completed.</summary>
     public void RecordOp(int server, in SnapshotOp op, bool isDone)
@@ -252,7 +259,7 @@ internal sealed class SnapshotSaveChecker(
             _ when manifest.Autopilot != settings.AsOf(index) => "other settings",
             _ when manifest.RecordsIndex != version.Index => $"the records of index {manifest.RecordsIndex}",
             _ when blocks[1..^1].Where(static block => block.Span[0] != 0).Select(SessionMap.Decode)
-                .Any(session => world.Checkers.Order.OpeningOf(session.Id) > index || session.UsedAt > manifest.ClusterTime) =>
+                .Any(session => world.Restores.OpeningOf(session.Id) > index || session.UsedAt > manifest.ClusterTime) =>
                 "a session from a later time",
             _ when !world.HasUserMachine && !linearizability.CatchUpAndCompareState(index, state.Span) =>
                 "another state of the state machine",

@@ -7,9 +7,9 @@ namespace RaftSim.Simulation.Checkers;
 /// includes what the server has applied, and the committed part of the log that it started with. Unless the leader was
 /// unreachable, a follower denies a request or allows a write based on the latest version. Source: docs/guides/SECURITY.md.
 /// </summary>
-internal sealed class TokenAuthChecker(CommitHistory history, AclRecordChecker records) : IChecker
+internal sealed class TokenAuthChecker(CommitHistory history, AclRecordChecker records) : IBuiltInChecker
 {
-    private readonly PerServer<(int Incarnation, LogIndex Found, LogIndex Delivered)> _servers = new(_ => default);
+    private readonly PerServer<(int Incarnation, LogIndex Found)> _servers = new(_ => default);
 
     public const string Name = "token-checks";
 
@@ -21,9 +21,12 @@ internal sealed class TokenAuthChecker(CommitHistory history, AclRecordChecker r
     public bool? HasJudged { get; private set; }
 
     /// <inheritdoc/>
+    public void Subscribe(WorldListeners listeners) => listeners.TokenCheckEnded += CheckDecision;
+
+    /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
-        (int incarnation, LogIndex recovered, _) = _servers[observation.Server];
+        (int incarnation, LogIndex recovered) = _servers[observation.Server];
         if (incarnation != observation.Incarnation)
         {
             recovered = LogIndex.Min(observation.Log.LastIndex, history.Last);
@@ -33,20 +36,17 @@ internal sealed class TokenAuthChecker(CommitHistory history, AclRecordChecker r
             }
         }
 
-        _servers[observation.Server] = (observation.Incarnation, recovered, observation.Now.HandedOut);
+        _servers[observation.Server] = (observation.Incarnation, recovered);
     }
 
     /// <inheritdoc/>
     public void Stopped(int server) => _servers[server] = default;
 
-    /// <summary>Records that the API of a server begins to check a token.</summary>
-    public AuthCheck Begin(int server) => new(server, history.Last, _servers[server].Delivered);
-
     /// <summary>Validates a completed token check.</summary>
     /// <param name="check">The check.</param>
     /// <param name="cache">The cache on which the decision was based.</param>
     /// <param name="isAllowedRead">Whether it has allowed a request that changes nothing.</param>
-    public void CheckDecision(AuthCheck check, AclRecordCache<RawAclRecordView> cache, bool isAllowedRead)
+    public void CheckDecision(TokenCheck check, AclRecordCache<RawAclRecordView> cache, bool isAllowedRead)
     {
         string claim = $"the API of server {check.Server} decided about a token by";
         if (!cache.IsComplete && !check.HasFailed)
@@ -68,18 +68,5 @@ internal sealed class TokenAuthChecker(CommitHistory history, AclRecordChecker r
         {
             throw new ViolationException(Name, $"{claim} a copy of index {cache.Index} that has {difference}");
         }
-    }
-
-    /// <summary>One check of a token.</summary>
-    /// <param name="Server">The server.</param>
-    /// <param name="Committed">The last committed index when the check began.</param>
-    /// <param name="Delivered">The last index that the server had applied then.</param>
-    internal sealed record AuthCheck(int Server, LogIndex Committed, LogIndex Delivered)
-    {
-        /// <summary>Whether a request of the check failed or timed out.</summary>
-        public bool HasFailed { get; set; }
-
-        /// <summary>Whether the server reported that it is the leader, or knows no leader.</summary>
-        public bool HasNoOtherLeader { get; set; }
     }
 }

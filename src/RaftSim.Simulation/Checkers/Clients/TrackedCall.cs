@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>
 /// A request that one server incarnation has received, and the state at that time. Times use that server's clock.
 /// </summary>
-internal sealed class TrackedCall(SimWorld world, SimServer server, ServerRequest request, RequestKind kind)
+internal sealed class TrackedCall(IReadOnlyWorld world, SimServer server, ServerRequest request, RequestKind kind)
 {
     private readonly int _incarnation = server.Incarnation;
     private readonly SharedStatus _before = server.IsObserved ? server.LastStatus : SharedStatus.Unknown;
@@ -17,7 +17,7 @@ internal sealed class TrackedCall(SimWorld world, SimServer server, ServerReques
 
     public RequestKind Kind => kind;
 
-    public MonoTime At { get; } = server.TimeAt(world.Timeline.Now);
+    public MonoTime At { get; } = server.TimeAt(world.Now.Nanos);
 
     /// <summary>The highest index that any server had committed.</summary>
     public LogIndex Committed { get; init; } = world.Committed;
@@ -35,9 +35,9 @@ internal sealed class TrackedCall(SimWorld world, SimServer server, ServerReques
     public ref readonly RaftStatus Before => ref _before.Value;
 
     /// <summary>The server's status at this moment, which may be in the middle of a step.</summary>
-    public RaftStatus Status => server.Node?.Raft?.Status ?? SimWorld.UnknownStatus;
+    public RaftStatus Status => server.Node?.Raft?.Status ?? SharedStatus.Unknown.Value;
 
-    public MonoTime Now => server.TimeAt(world.Timeline.Now);
+    public MonoTime Now => server.TimeAt(world.Now.Nanos);
 
     public Duration Elapsed => Now - At;
 

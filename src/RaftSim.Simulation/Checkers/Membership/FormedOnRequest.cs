@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Checkers;
 /// of a request and has heard from no server with data for the formation delay.
 /// </summary>
 /// <param name="world">A world with <see cref="SimInitRequest"/>s, in which no server pauses or has a slow disk.</param>
-internal sealed class FormedOnRequest(SimWorld world) : IChecker
+internal sealed class FormedOnRequest(IReadOnlyWorld world) : IChecker
 {
     // A server reads its request once per announce interval, and relies on that of a peer for three.
     private const int PeerRequestIntervals = 3;

@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Checkers;
 /// Checks that a server deletes its request for a new cluster when it hears from a server with data, or gets a log. It must have
 /// done so when it next sends a message or stops, because a request survives a crash.
 /// </summary>
-internal sealed class InitWithdrawn(SimWorld world) : IChecker
+internal sealed class InitWithdrawn(IReadOnlyWorld world) : IChecker
 {
     // The number of the request that each server must have withdrawn.
     private readonly PerServer<int?> _due = new(static _ => null);

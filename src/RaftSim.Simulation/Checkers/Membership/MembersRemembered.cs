@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Checkers;
 /// gets its first entry only after its admission is committed. An absent server is forgotten only on request.
 /// <see cref="RemovalReplyChecker"/> checks that a member becomes absent unless its removal was requested.
 /// </summary>
-internal sealed class MembersRemembered(SimWorld world, CommitHistory history) : IChecker
+internal sealed class MembersRemembered(IReadOnlyWorld world, CommitHistory history) : IChecker
 {
     private readonly Lookup<DiskId, bool> _admitted = new();
     private readonly SortedSet<string> _requestedRemovals = new(StringComparer.Ordinal);
@@ -73,7 +73,7 @@ internal sealed class MembersRemembered(SimWorld world, CommitHistory history) :
             // The removal of a member, which may be requested by its address, applies to all data directories of its id.
             bool isRequested = _requestedRemovals.Contains(id.ToString())
                 || (_committed.Contains(id) && !next.Contains(id) && !next.Absent.Any(absent => absent.Id == id));
-            if (!isKept && !isRequested && next.Absent.Count < SimWorld.ServersMax)
+            if (!isKept && !isRequested && next.Absent.Count < Limits.ConfigurationServersMax)
             {
                 throw new ViolationException(Name, $"the configuration at index {_checked} has forgotten the absent server {id}");
             }

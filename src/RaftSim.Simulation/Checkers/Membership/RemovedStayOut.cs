@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Checkers;
 /// Checks that a server with a log returns after its removal only if an operator asks for that. A leader adds a server that is
 /// neither a member nor absent only on an announcement of an empty log, or if a join request has been open since the removal.
 /// </summary>
-internal sealed class RemovedStayOut(SimWorld world) : IChecker
+internal sealed class RemovedStayOut(IReadOnlyWorld world) : IChecker
 {
     private readonly List<int> _askedToJoin = [];
 

@@ -9,12 +9,15 @@ namespace RaftSim.Simulation.Checkers;
 /// commit the earlier one, too.
 /// </summary>
 /// <param name="clock">Returns a server's clock, by its number.</param>
-internal sealed class CommitLiveness(Func<int, MonoTime> clock) : IChecker
+internal sealed class CommitLiveness(Func<int, MonoTime> clock) : IBuiltInChecker
 {
     private readonly PerServer<Leader?> _leaders = new(_ => null);
 
     /// <inheritdoc/>
     public string Name => "commits-owed";
+
+    /// <inheritdoc/>
+    public bool ObservesClones => false;
 
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;

@@ -1,6 +1,5 @@
 using RaftSim.Raft;
 using RaftSim.Server;
-using RaftSim.Simulation.Ending;
 
 namespace RaftSim.Simulation.Checkers;
 
@@ -14,15 +13,12 @@ namespace RaftSim.Simulation.Checkers;
 /// The world, in which clients must be sending writes. If there is a leader, the bound starts at
 /// the third write that a server of that majority received.
 /// </param>
-internal sealed class LivenessUnderFaults(SimWorld world)
+internal sealed class LivenessUnderFaults(IReadOnlyWorld world)
 {
     public const string Name = "liveness-under-faults";
 
     // The number of pairs grows quadratically, so worlds of many servers are not checked.
     private const int ServersMax = 15;
-
-    // Votes may split ten times, and each attempt takes up to two election timeouts.
-    public const int ElectionTimeouts = 20;
 
     // One or two in-flight writes may be lost when the leader changes.
     private const int WritesRequired = 3;
@@ -39,7 +35,8 @@ internal sealed class LivenessUnderFaults(SimWorld world)
     private readonly long[] _caughtUpAt = new long[world.ServerCount];
     private readonly long[] _followedAt = new long[world.ServerCount];
     private readonly Quorum[] _quorums = new Quorum[world.ServerCount];
-    private readonly Duration _bound = world.Servers.Max(static server => server.Options.ElectionTimeout) * ElectionTimeouts;
+    private readonly Duration _bound =
+        world.Servers.Max(static server => server.Options.ElectionTimeout) * RecoveryDelays.ElectionTimeouts;
     private Term _newestTerm = world.Servers.Max(static server => server.Status.Term);
     private long _newestTermAt;
     private ulong _progress;
@@ -112,7 +109,7 @@ internal sealed class LivenessUnderFaults(SimWorld world)
             if (now - since >= _bound.Nanos)
             {
                 throw new ViolationException(Name, $"for {_bound.Rounded()} nothing was committed, although all that time server "
-                    + $"{server.Number} reached a majority with logs no newer than its own: {Liveness.Describe(world)}");
+                    + $"{server.Number} reached a majority with logs no newer than its own: {world.DescribeServers()}");
             }
         }
     }
@@ -150,7 +147,7 @@ internal sealed class LivenessUnderFaults(SimWorld world)
             throw new ViolationException(
                 "leaders-stay", $"server {observed.Server} led term {observed.Before.Term} and reached a "
                 + $"majority, but was deposed by term {_newestTerm}, which another server started in the meantime: "
-                + $"{Liveness.Describe(world)}");
+                + $"{world.DescribeServers()}");
         }
     }
 
@@ -171,7 +168,7 @@ internal sealed class LivenessUnderFaults(SimWorld world)
             if (other != leader && now - Math.Max(followed, Math.Max(reached, stable)) >= _bound.Nanos)
             {
                 throw new ViolationException("all-follow", $"for {_bound.Rounded()} server {leader.Number} led and reached "
-                    + $"server {other.Number}, which does not follow it: {Liveness.Describe(world)}");
+                    + $"server {other.Number}, which does not follow it: {world.DescribeServers()}");
             }
         }
     }

@@ -10,7 +10,7 @@ namespace RaftSim.Simulation.Checkers;
 /// liveness checks cover whether such a server is ever admitted.
 /// </summary>
 /// <param name="world">The world.</param>
-internal sealed class Reconnections(SimWorld world) : IChecker
+internal sealed class Reconnections(IReadOnlyWorld world) : IBuiltInChecker
 {
     // The number of pairs grows quadratically.
     private const int ServersMax = 15;
@@ -27,10 +27,16 @@ internal sealed class Reconnections(SimWorld world) : IChecker
     public string Name => "reconnections";
 
     /// <inheritdoc/>
+    public bool ObservesClones => false;
+
+    /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
     private bool IsApplicable => _count <= ServersMax && !world.Network.IsRuleInEffect
         && world.Network.Options is { DropPerMille: <= 12, SlowPerMille: <= 8, CorruptPerMille: <= 1 };
+
+    /// <inheritdoc/>
+    public void Subscribe(WorldListeners listeners) => listeners.TimeAdvanced += Poll;
 
     /// <inheritdoc/>
     public void Received(int server, in Envelope envelope)

@@ -16,12 +16,15 @@ namespace RaftSim.Simulation.Checkers;
 /// </param>
 internal sealed class ResponseLiveness(
     Func<int, MonoTime> clock, Func<int, Duration> timeoutOf, Func<int, bool> canRespond, Func<int, bool> isClientOverdue)
-    : IChecker
+    : IBuiltInChecker
 {
     private readonly PerServer<Follower> _followers = new(_ => new Follower());
 
     /// <inheritdoc/>
     public string Name => "replies-owed";
+
+    /// <inheritdoc/>
+    public bool ObservesClones => false;
 
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;

@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Checkers;
 /// Checks that no server with a correct state is reported as diverged. In a world without injected divergence, a report reveals a
 /// bug in the state machine.
 /// </summary>
-internal sealed class Checksums(SimWorld world) : IChecker
+internal sealed class Checksums(IReadOnlyWorld world) : IBuiltInChecker
 {
     // The servers whose state may have diverged, and the snapshots that may hold such a state.
     private readonly SortedSet<int> _suspects = [];
@@ -17,33 +17,15 @@ internal sealed class Checksums(SimWorld world) : IChecker
     /// <inheritdoc/>
     public string Name => "checksums";
 
-    /// <summary>Whether divergence was injected, so that the cluster need not become healthy.</summary>
-    public bool HasDivergence => _suspects.Count > 0;
-
-    /// <summary>How long divergence may go unreported. An idle server samples only for every fifth health report.</summary>
-    public Duration ReportBound => Duration.Seconds(60) + (world.Runner.Delays.HealthReport * 10);
-
-    /// <summary>Records that the state of a server has diverged, or may diverge, from now on.</summary>
-    public void MarkDiverged(int server)
+    /// <inheritdoc/>
+    public void Subscribe(WorldListeners listeners)
     {
-        _suspects.Add(server);
-        world.Checkers.Find<StateMachineSafety>()!.ResultsMayDiffer = true;
-        world.Checkers.Find<Linearizability>()!.ResultsMayDiffer = true;
-        world.Checkers.Keys!.ResultsMayDiffer = true;
-        Array.ForEach([.. world.Servers], one => CheckMajority(one.Status.Configuration));
+        listeners.Diverged += MarkDiverged;
+        listeners.SnapshotOpEnded += RecordCapture;
     }
 
     /// <summary>Whether the state of a server may have diverged, also by a snapshot of such a state.</summary>
     public bool IsSuspect(int server) => _suspects.Contains(server);
-
-    /// <summary>Records that a server captures its state for a snapshot.</summary>
-    public void Captured(int server, LogIndex through)
-    {
-        if (_suspects.Contains(server))
-        {
-            _suspectSnapshots.Add(through);
-        }
-    }
 
     /// <inheritdoc/>
     public void Restored(int server, int incarnation, LogIndex through)
@@ -57,7 +39,7 @@ internal sealed class Checksums(SimWorld world) : IChecker
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
-        if (HasDivergence)
+        if (_suspects.Count > 0)
         {
             CheckMajority(observation.Now.Configuration);
         }
@@ -75,6 +57,21 @@ internal sealed class Checksums(SimWorld world) : IChecker
             && !_suspects.Contains(server) && !_mayLackMajority)
         {
             throw new ViolationException(Name, $"server {server} is reported: {raised.Text}");
+        }
+    }
+
+    // The state of the server has diverged, or may diverge, from now on.
+    private void MarkDiverged(int server)
+    {
+        _suspects.Add(server);
+        Array.ForEach(world.Servers, one => CheckMajority(one.Status.Configuration));
+    }
+
+    private void RecordCapture(SimServer server, in SnapshotOp op)
+    {
+        if (op.Kind == SnapshotOpKind.Capture && _suspects.Contains(server.Number))
+        {
+            _suspectSnapshots.Add(op.Through);
         }
     }
 

@@ -7,20 +7,16 @@ namespace RaftSim.Simulation.Checkers;
 /// cluster time and client-visible index (its log index plus the restore index offset). Cluster time is monotonic and never
 /// runs faster than real time. After a restore, client-visible indexes are above those of the saved state.
 /// </summary>
+/// <param name="restores">The restores so far.</param>
 /// <param name="now">The real time.</param>
 /// <param name="areClocksInBounds">Whether clocks drift no more than the servers assume.</param>
-internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBounds) : IChecker
+internal sealed class CommandOrder(AppliedRestores restores, Func<Duration> now, Func<bool> areClocksInBounds) : IBuiltInChecker
 {
     // The tolerance for rounding to the resolution of a TimeSpan, and for the first timestamp.
     private static readonly Duration _rounding = Duration.Microseconds(2);
 
     private readonly PagedList<(TimeSpan Time, ulong Offset)> _commands = new();
-    private readonly List<(LogIndex From, ulong Offset)> _restoreIndexOffsets = [(LogIndex.Zero, 0)];
-    private readonly SortedSet<LogIndex> _restoreCommits = [];
     private (LogIndex Index, TimeSpan Time) _last;
-
-    // The first restore from which session ids are client indexes.
-    private (LogIndex Index, LogIndex ClientIndex)? _firstRaise;
 
     // The smallest difference so far between a command's cluster time and the real time of its request. Cluster time never runs
     // faster than real time, so no later command may be further ahead when it is applied.
@@ -32,51 +28,18 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
-    /// <summary>What clients see added to the index of a new entry.</summary>
-    public ulong IndexOffset => _restoreIndexOffsets[^1].Offset;
+    /// <inheritdoc/>
+    public void Subscribe(WorldListeners listeners) => listeners.EntryApplied += (_, in entry, in _) => CheckRestore(entry);
 
-    /// <summary>Returns the log index at which a session must have been opened; 0 if no session may have that id.</summary>
-    public LogIndex OpeningOf(LogIndex session) => _firstRaise switch
+    /// <summary>Checks the indexes after an entry that is the last step of a restore.</summary>
+    public void CheckRestore(in AppliedEntry entry)
     {
-        { } raise when session > raise.ClientIndex => ToLogIndex(session),
-        { } raise when session >= raise.Index => LogIndex.Zero,
-        _ => session,
-    };
-
-    /// <summary>Converts a client-visible index to a log index.</summary>
-    public LogIndex ToLogIndex(LogIndex clientIndex)
-    {
-        int at = _restoreIndexOffsets.Count - 1;
-        while (_restoreIndexOffsets[at].From + _restoreIndexOffsets[at].Offset > clientIndex)
+        LogIndex clientIndex = entry.Index + entry.RestoreIndexOffset;
+        if (entry.Restore is { Verb: RestoreVerb.Commit } step && entry.ClusterTime > TimeSpan.Zero
+            && clientIndex <= step.SavedIndex)
         {
-            at--;
-        }
-
-        return new(clientIndex.Value - _restoreIndexOffsets[at].Offset);
-    }
-
-    /// <inheritdoc cref="SimWorld.Restores"/>
-    public int Restores => _restoreCommits.Count;
-
-    /// <summary>Handles the last step of a restore, when a server applies it.</summary>
-    public void Restored(in AppliedEntry commit)
-    {
-        _restoreCommits.Add(commit.Index);
-        if (commit.RestoreIndexOffset > _restoreIndexOffsets[^1].Offset)
-        {
-            _restoreIndexOffsets.Add((commit.Index, commit.RestoreIndexOffset));
-        }
-
-        LogIndex clientIndex = commit.Index + commit.RestoreIndexOffset;
-        if (commit.Restore!.RaisesIndexes)
-        {
-            _firstRaise ??= (commit.Index, clientIndex);
-        }
-
-        if (commit.ClusterTime > TimeSpan.Zero && clientIndex <= commit.Restore.SavedIndex)
-        {
-            throw new ViolationException(Name, $"indexes continue at {clientIndex} after the restore of a state that had "
-                + $"reached {commit.Restore.SavedIndex}");
+            throw new ViolationException(
+                Name, $"indexes continue at {clientIndex} after the restore of a state that had reached {step.SavedIndex}");
         }
     }
 
@@ -95,7 +58,7 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
 
         Require(entry.ClusterTime >= _last.Time, observation, "the time has gone back");
         Require(
-            entry.RestoreIndexOffset == _restoreIndexOffsets[^1].Offset, observation,
+            entry.RestoreIndexOffset == restores.IndexOffset, observation,
             "its index does not follow from the last restore");
         if (_leadBound is var (ahead, index) && Duration.FromTimeSpan(entry.ClusterTime) - now() > ahead + _rounding
             && areClocksInBounds())

@@ -5,39 +5,15 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>
 /// Checks that a state machine is never given a command that it would reject, or that requires a newer code version.
 /// </summary>
-internal static class KnownCommands
+internal sealed class KnownCommands(IReadOnlyWorld world) : IBuiltInChecker
 {
-    /// <summary>The name of the checker.</summary>
-    public const string Name = "known-commands";
+    /// <inheritdoc/>
+    public string Name => CommandValidation.InvariantName;
 
-    /// <summary>Whether a state machine's validation accepts a command.</summary>
-    public static bool Accepts(IStateMachine machine, ReadOnlyMemory<byte> command) => RejectionReason(machine, command) is null;
+    /// <inheritdoc/>
+    public void Subscribe(WorldListeners listeners) => listeners.Applying += Check;
 
-    /// <summary>Returns why a state machine rejects a command; <see langword="null"/> if it does not.</summary>
-    public static string? RejectionReason(IStateMachine machine, ReadOnlyMemory<byte> command)
-    {
-        try
-        {
-            machine.ValidateCommand(command);
-            return null;
-        }
-        catch (Exception exception) when (exception is not (ViolationException or OutOfMemoryException))
-        {
-            return exception.Message;
-        }
-    }
-
-    /// <summary>
-    /// Gives a command for an old server its required version, as if an upgraded server had forwarded it. Nothing else protects
-    /// an old version that accepts commands which it does not know.
-    /// </summary>
-    public static ServerRequest WithRequiredVersion(ServerRequest request, IStateMachine older, IStateMachine newest) =>
-        request is ProposeRequest propose && Accepts(older, propose.Payload) && Accepts(newest, propose.Payload)
-            ? propose with { RequiredVersion = newest.RequiredVersion(propose.Payload) }
-            : request;
-
-    /// <summary>Checks an entry before a server applies it.</summary>
-    public static void Require(SimServer server, IStateMachine machine, IStateMachine newest, in AppliedEntry entry)
+    private void Check(SimServer server, in AppliedEntry entry)
     {
         // A new version may reject commands that the old one has accepted. It must still apply them.
         if (server.Code.RunsNew || entry.ChangesCodeVersion || entry.Key?.Refusal is not null
@@ -46,7 +22,8 @@ internal static class KnownCommands
             return;
         }
 
-        string? problem = RejectionReason(machine, entry.CommandFor(machine)) is { } reason
+        (IStateMachine machine, IStateMachine newest) = (server.Apply!.Machine, world.Validator);
+        string? problem = CommandValidation.RejectionReason(machine, entry.CommandFor(machine)) is { } reason
             ? $"its state machine refuses: {reason}"
             : MissingVersion(machine, newest, entry.CommandFor(newest));
         if (problem is not null)
@@ -59,7 +36,7 @@ internal static class KnownCommands
 
     private static string? MissingVersion(IStateMachine machine, IStateMachine newest, ReadOnlyMemory<byte> command)
     {
-        if (newest.CodeVersion <= machine.CodeVersion || !Accepts(newest, command))
+        if (newest.CodeVersion <= machine.CodeVersion || !CommandValidation.Accepts(newest, command))
         {
             return null;
         }

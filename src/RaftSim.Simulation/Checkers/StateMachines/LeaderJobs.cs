@@ -4,42 +4,25 @@ using RaftSim.Wire;
 
 namespace RaftSim.Simulation.Checkers;
 
-/// <summary>An observation of a server that runs a leader job, taken after one of its steps.</summary>
-/// <param name="Server">The server.</param>
-/// <param name="FencingToken">The fencing token of the job run.</param>
-/// <param name="Status">The server's status.</param>
-internal readonly record struct JobObservation(int Server, ulong FencingToken, RaftStatus Status)
-{
-    /// <summary>The log index that clients see as <see cref="FencingToken"/>.</summary>
-    public LogIndex Entry { get; init; }
-
-    /// <summary>The last entry that the server's state machine has applied.</summary>
-    public LogIndex Applied { get; init; }
-
-    /// <summary>Whether the server was asked to stop.</summary>
-    public bool IsStopping { get; init; }
-
-    /// <summary>How long the leadership session lasts without a further confirmation, by the server's clock.</summary>
-    public Duration Remaining { get; init; }
-
-    /// <summary>The server's election timeout.</summary>
-    public Duration ElectionTimeout { get; init; }
-}
-
 /// <summary>Checks the guarantees for leader jobs that docs/guides/SERVICES.md lists.</summary>
 /// <param name="history">The committed log.</param>
-internal sealed class LeaderJobs(CommitHistory history) : IChecker
+internal sealed class LeaderJobs(CommitHistory history) : IBuiltInChecker
 {
+    public const string InvariantName = "leader-jobs";
+
     // Every step of a leader scans the latest runs, so a long simulation must not keep all.
     private const int RunsKept = 16;
 
     private readonly List<JobRun> _runs = [];
 
     /// <inheritdoc/>
-    public string Name => "leader-jobs";
+    public string Name => InvariantName;
 
     /// <inheritdoc/>
     public bool? HasJudged => _runs.Count > 0;
+
+    /// <inheritdoc/>
+    public void Subscribe(WorldListeners listeners) => listeners.JobStepped += (seen, now) => CheckRunning(seen, now);
 
     /// <summary>Checks a job that is running at the given real time.</summary>
     public void CheckRunning(in JobObservation seen, Duration now)

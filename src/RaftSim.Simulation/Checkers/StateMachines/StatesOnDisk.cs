@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Checkers;
 /// checksum of that index, and restores no snapshot that it does not need. The log is kept until the state is durable. A snapshot
 /// is taken only when another server has requested one.
 /// </summary>
-internal sealed class StatesOnDisk(SimWorld world) : IChecker
+internal sealed class StatesOnDisk(AppliedRestores restores) : IBuiltInChecker
 {
     public const string Name = "state-on-disk";
 
@@ -21,6 +21,16 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
     /// <inheritdoc/>
     /// <remarks>Most worlds have no state on disk.</remarks>
     public bool? HasJudged { get; private set; }
+
+    /// <inheritdoc/>
+    public void Subscribe(WorldListeners listeners)
+    {
+        listeners.StateOpened += server => Opened(server.Number, server.Apply!.LastApplied, CheckpointMetadata.Of(server));
+        listeners.StateWritten += (server, machine) => RecordDurable(server.Number, machine.DurableIndex);
+        listeners.SnapshotOpEnded += HandleSnapshotOp;
+        listeners.EntryApplied += HandleApplied;
+        listeners.DiskWiped += server => _durable[server.Number] = LogIndex.Zero;
+    }
 
     /// <summary>Handles the start of a state machine whose checkpoint has an index; 0 if it has no checkpoint.</summary>
     public void Opened(int server, LogIndex index, CheckpointMetadata metadata)
@@ -47,9 +57,6 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
         _metadata.Add(index, metadata);
     }
 
-    /// <summary>Handles the commit of an operator's restore.</summary>
-    public void RestoredThrough(int server, LogIndex index) => _incarnations[server].RestoredThrough = index;
-
     /// <summary>Handles the capture of a full snapshot that the server will store.</summary>
     public void Captured(int server, LogIndex index)
     {
@@ -72,12 +79,9 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
     {
         IncarnationState state = _incarnations[server];
         LogIndex synced =
-            reported is { } index ? LogIndex.Min(world.Checkers.Order.ToLogIndex(index), state.Persisted) : state.Persisted;
+            reported is { } index ? LogIndex.Min(restores.ToLogIndex(index), state.Persisted) : state.Persisted;
         _durable[server] = LogIndex.Max(_durable[server], LogIndex.Max(synced, state.RestoredThrough));
     }
-
-    /// <summary>Resets the durable index of a server, because its disk was wiped.</summary>
-    public void Wiped(int server) => _durable[server] = LogIndex.Zero;
 
     /// <inheritdoc/>
     public void Restored(int server, int incarnation, LogIndex through)
@@ -124,10 +128,34 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
     public static string Describe(LogIndex index) =>
         index > LogIndex.Zero ? $"a state with the checkpoint of index {index}" : "a state without a checkpoint";
 
+    private void HandleSnapshotOp(SimServer server, in SnapshotOp op)
+    {
+        if (op.Kind == SnapshotOpKind.Capture)
+        {
+            Captured(server.Number, op.Through);
+        }
+        else if (op is { Kind: SnapshotOpKind.Persist, Checkpoint: not null })
+        {
+            Persisted(server.Number, op.Through, CheckpointMetadata.Of(server));
+        }
+    }
+
+    private void HandleApplied(SimServer server, in AppliedEntry entry, in ApplyResult result)
+    {
+        if (entry.Restore is { Verb: RestoreVerb.Commit })
+        {
+            _incarnations[server.Number].RestoredThrough = entry.Index;
+        }
+    }
+
     private static ViolationException Error(int server, string message) => new(Name, $"server {server} {message}");
 
     /// <summary>The metadata that a server persists alongside the state of its state machine.</summary>
-    internal readonly record struct CheckpointMetadata(int Sessions, RunningChecksum Checksum);
+    internal readonly record struct CheckpointMetadata(int Sessions, RunningChecksum Checksum)
+    {
+        public static CheckpointMetadata Of(SimServer server) =>
+            new(server.Apply!.Metadata.Sessions, server.Apply.Metadata.Checksum);
+    }
 
     // The tracked state of one incarnation.
     private sealed class IncarnationState

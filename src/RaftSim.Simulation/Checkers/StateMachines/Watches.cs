@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Checkers;
 /// server that reports an index has applied it.
 /// </summary>
 /// <param name="toLogIndex">Converts a client-visible index to a log index.</param>
-internal sealed class Watches(Func<LogIndex, LogIndex> toLogIndex) : IChecker
+internal sealed class Watches(Func<LogIndex, LogIndex> toLogIndex) : IBuiltInChecker
 {
     private readonly List<EventBatch> _published = [];
     private readonly List<LogIndex> _indexes = [];
@@ -23,8 +23,9 @@ internal sealed class Watches(Func<LogIndex, LogIndex> toLogIndex) : IChecker
     /// <remarks>A state machine that publishes nothing has no watchers.</remarks>
     public bool? HasJudged { get; private set; }
 
-    /// <summary>Whether a state machine has published anything.</summary>
-    public bool HasEvents => _published.Count > 0;
+    /// <inheritdoc/>
+    public void Subscribe(WorldListeners listeners) =>
+        listeners.EntryApplied += (server, in entry, in result) => Published(server.Number, entry, result.Events);
 
     /// <summary>Handles an entry that a server has passed to its state machine, and the resulting events.</summary>
     public void Published(int server, in AppliedEntry entry, EventBatch? batch)

@@ -12,13 +12,16 @@ namespace RaftSim.Simulation.States;
 /// <param name="inspect">Returns the current state of a leader. By default, only autopilot events are used.</param>
 /// <remarks>This file tracks the per-server state. Each of the other files detects the states of one topic.</remarks>
 internal sealed partial class StateCoverage(
-    int servers, Func<Duration> now, Func<int, LiveServerState>? inspect = null) : IChecker
+    int servers, Func<Duration> now, Func<int, LiveServerState>? inspect = null) : IBuiltInChecker
 {
     private readonly bool[] _reached = new bool[StatesReached.All.Length];
     private readonly TrackedNode[] _nodes = [.. Enumerable.Range(0, servers).Select(_ => new TrackedNode())];
 
     /// <inheritdoc/>
     public string Name => "states";
+
+    /// <inheritdoc/>
+    public bool ObservesClones => false;
 
     /// <summary>The states reached so far.</summary>
     public StatesReached Reached
@@ -36,6 +39,13 @@ internal sealed partial class StateCoverage(
 
             return reached;
         }
+    }
+
+    /// <inheritdoc/>
+    public void Subscribe(WorldListeners listeners)
+    {
+        listeners.DiskOperationEnded += OnDiskOperation;
+        listeners.FaultTriggered += OnTriggeredFault;
     }
 
     /// <inheritdoc/>

@@ -7,10 +7,6 @@ internal readonly record struct StatesReached(UInt128 Bits, UInt128 More = defau
 {
     private const int BitsMax = 128;
 
-    // Every state occurs in at least one of 200 worlds. The probability that 2,000 worlds all miss one is below 1 in
-    // 20,000.
-    private const ulong WorldsMin = 2_000;
-
     private static readonly SimState[] _all = Enum.GetValues<SimState>();
     private static readonly string[] _names = [.. _all.Select(state => FaultCounts.ToKebabCase(state.ToString()))];
 
@@ -56,18 +52,6 @@ internal readonly record struct StatesReached(UInt128 Bits, UInt128 More = defau
 
     /// <summary>Returns the states that are in at least one of two sets.</summary>
     public StatesReached Union(StatesReached other) => new(Bits | other.Bits, More | other.More);
-
-    /// <summary>
-    /// Returns the states that a swarm campaign with this many worlds is expected to reach, but did not. Returns none for fewer
-    /// than 2,000 worlds, for faults other than <see cref="FaultPlan.All"/>, and for runs of less than a minute.
-    /// </summary>
-    public IReadOnlyList<SimState> OwedBy(ulong worlds, FaultPlan faults, Duration duration)
-    {
-        ArgumentNullException.ThrowIfNull(faults);
-        bool isExpected = worlds >= WorldsMin && duration >= Duration.Seconds(60)
-            && faults.IsSwarm && faults.Kinds.Count == FaultPlan.All.Kinds.Count;
-        return isExpected ? Missing : [];
-    }
 
     /// <summary>Returns the number of states reached and of all states, in human-readable form.</summary>
     public override string ToString() => $"{Count} of {_all.Length} states";

@@ -31,7 +31,7 @@ internal sealed class NewMembers(IStateMachine older, IStateMachine newer)
         : commands.Where(IsAcceptedWithoutVersion).Select(DescribeSetMember).FirstOrDefault(static found => found is not null);
 
     private bool IsAcceptedWithoutVersion(ReadOnlyMemory<byte> command) =>
-        KnownCommands.Accepts(newer, command) && newer.RequiredVersion(command) <= older.CodeVersion;
+        CommandValidation.Accepts(newer, command) && newer.RequiredVersion(command) <= older.CodeVersion;
 
     private string? DescribeSetMember(ReadOnlyMemory<byte> command)
     {

@@ -41,7 +41,7 @@ internal static class VersionComparison
 
     private static bool IsKnownTo(IStateMachine older, AppliedResult applied) =>
         applied.Entry is { RequiresVersion: false, Restore: null }
-        && (!applied.IsCommand || KnownCommands.Accepts(older, applied.Entry.CommandFor(older)));
+        && (!applied.IsCommand || CommandValidation.Accepts(older, applied.Entry.CommandFor(older)));
 
     private static bool AreEqual(IReadOnlyList<ReadOnlyMemory<byte>> one, IReadOnlyList<ReadOnlyMemory<byte>> other) =>
         one.Count == other.Count && one.Zip(other).All(static pair => pair.First.Span.SequenceEqual(pair.Second.Span));

@@ -1,7 +1,7 @@
 using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
-using RaftSim.Simulation.Folders;
+using RaftSim.Simulation.Directories;
 using RaftSim.Storage;
 using RaftSim.Wire;
 

@@ -2,8 +2,7 @@ using System.Text;
 using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
-using RaftSim.Simulation.Ending;
-using RaftSim.Simulation.Folders;
+using RaftSim.Simulation.Directories;
 
 namespace RaftSim.Simulation.Recovery;
 
@@ -12,16 +11,18 @@ namespace RaftSim.Simulation.Recovery;
 /// at higher indexes, admit a lost server only with an empty data directory, and converge on the same state.
 /// </summary>
 /// <param name="origin">The world that the data directories come from.</param>
+/// <param name="recoveries">The indexes that clients have got after its recoveries.</param>
 /// <param name="survivors">The surviving data directories, the recovered one first.</param>
 /// <param name="address">The address of the recovered server.</param>
 /// <param name="random">The source of all random decisions.</param>
-internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirectory> survivors, ServerAddress address, Prng random)
+internal sealed class RecoveredCluster(
+    World origin, RecoveredIndexes recoveries, List<OfflineDataDirectory> survivors, ServerAddress address, Prng random)
 {
     private const int RoundsMax = 100;
 
     private static readonly Duration _timeout = Duration.Seconds(30);
 
-    private readonly SimWorld _world =
+    private readonly World _world =
         Fork(origin, random.NextUInt64(), [.. survivors.Select(static survivor => survivor.Entries)]);
     private readonly List<int> _running = [.. survivors.Select(static survivor => survivor.Server.Number)];
 
@@ -49,12 +50,12 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
 
             _running.ForEach(RequireSession);
             RequireSameState();
-            _world.RequireLogs();
+            _world.Observer.RequireLogs();
         }
         catch (SimulationFailedException)
         {
             throw new ViolationException(RecoveryRun.Name, $"in copies of {copies}, of which the first was recovered at index "
-                + $"{survivors[0].Last.Index}: {_world.Result.Violation!.Explanation}");
+                + $"{survivors[0].Last.Index}: {_world.Loop.Violation!.Explanation}");
         }
 
         origin.Log("the recovered cluster has worked");
@@ -117,7 +118,7 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
     {
         int server = copy.Server.Number;
         origin.Log($"s{server} returns with its old disk");
-        _world.Checkers.History.Returned = new(server, origin.Checkers.History);
+        _world.Commits.Returned = new(server, origin.Commits);
         MakeKnown(_world, copy.Entries);
         Install(copy);
         StartLostServer(server, allArePeers);
@@ -131,19 +132,19 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
 
         _world.Kill(server);
         _running.Remove(server);
-        if (IsAdmitted() || new OfflineDataDirectory(_world.At(server), origin.Checkers.History, random).Last != copy.Last)
+        if (IsAdmitted() || new OfflineDataDirectory(_world.At(server), origin.Commits, random).Last != copy.Last)
         {
             _world.Fail(RecoveryRun.Name, $"server {server} was removed by the recovery, but is admitted or has a changed log");
         }
 
         origin.Log($"s{server} stays out until its disk is wiped");
-        _world.Wipe(server);
-        _world.Checkers.History.Returned = null;
+        _world.Processes.Wipe(server);
+        _world.Commits.Returned = null;
         RejoinLostServer(server, allArePeers);
 
         bool IsAdmitted() => _world.Status(_running[0]).Configuration.Contains(copy.Reading.Id);
 
-        bool IsRefused() => _world.ServerEvents.Any(
+        bool IsRefused() => _world.History.Any(
             static one => one.Code is { Action: EventAction.JoinCluster, Reason: ReasonCode.RemovedByRecovery });
     }
 
@@ -170,14 +171,14 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
     {
         CommandReply reply = RequireReply<CommandReply>(
             server, "command", () => new ProposeRequest(Encoding.UTF8.GetBytes($"recovered {_world.Requests.Count}")));
-        origin.Checkers.Recoveries.Check(_world, "index", reply.Index);
+        recoveries.Check(_world, "index", reply.Index);
     }
 
     private void RequireSession(int server)
     {
         SessionReply reply =
             RequireReply<SessionReply>(server, "session", static () => new OpenSessionRequest(OpenSessionRequest.LifetimeMax));
-        origin.Checkers.Recoveries.Check(_world, "session id", reply.Session);
+        recoveries.Check(_world, "session id", reply.Session);
     }
 
     private TReply RequireReply<TReply>(int server, string kind, Func<ServerRequest> create)
@@ -212,44 +213,46 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
     {
         for (int rounds = 0; rounds < RoundsMax; rounds++)
         {
-            long operations = _running.Sum(_world.DiskOperations);
-            if (_world.RunUntil(condition, _timeout + origin.Runner.Delays.Admission))
+            long operations = _running.Sum(_world.Disks.DiskOperations);
+            if (_world.RunUntil(condition, _timeout + origin.Delays.Admission))
             {
                 return;
             }
 
-            if (_running.Sum(_world.DiskOperations) == operations)
+            if (_running.Sum(_world.Disks.DiskOperations) == operations)
             {
                 break;
             }
         }
 
-        _world.Fail(RecoveryRun.Name, $"{message}: {Liveness.Describe(_world)}");
+        _world.Fail(RecoveryRun.Name, $"{message}: {_world.DescribeServers()}");
     }
 
     // Creates a fault-free world like the original, whose servers are down and have empty disks. It checks only elections, and
     // that commits match the first of the given logs up to its last index.
-    private static SimWorld Fork(SimWorld origin, ulong seed, IReadOnlyList<List<LogEntry>> logs)
+    private static World Fork(World origin, ulong seed, IReadOnlyList<List<LogEntry>> logs)
     {
-        SimWorld fork = new(seed, origin.ServerCount, new SimOptions
+        World fork = new(seed, origin.ServerCount, new SimOptions
         {
-            Network = origin.Runner.Delays.ElectionObstacle is null ? origin.Options.Network : LinkOptions.Calm,
+            Network = origin.Delays.ElectionObstacle is null ? origin.Options.Network : LinkOptions.Calm,
             EncodesMessages = origin.Options.EncodesMessages,
             StateMachine = origin.Versions.NewestMachine,
-            Profile = Profile.RecordOnly,
+            HashesContents = false,
         });
-        Array.ForEach(fork.Servers, server => fork.Wipe(server.Number));
-        fork.Trace = origin.Trace;
-        fork.IsCancelled = origin.IsCancelled;
+        new WorldCheckers(fork.Listeners).Add(new BuiltInCheckers(fork).Basic());
+        fork.Start();
+        Array.ForEach(fork.Servers, server => fork.Processes.Wipe(server.Number));
+        fork.Tracer.Trace = origin.Trace;
+        fork.Loop.IsCancelled = origin.Loop.IsCancelled;
         ReplicaLog[] replicas = [.. logs.Select(log => MakeKnown(fork, log))];
-        RaftStatus committed = SimWorld.UnknownStatus with { Commit = replicas[0].LastIndex };
-        fork.Checkers.History.Observe(
-            new(0, 0, default, SimWorld.UnknownStatus, committed, RaftChanges.Commit, replicas[0], committed.Commit.Next));
+        RaftStatus committed = SharedStatus.Unknown.Value with { Commit = replicas[0].LastIndex };
+        fork.Commits.Record(
+            new(0, 0, default, SharedStatus.Unknown.Value, committed, RaftChanges.Commit, replicas[0], committed.Commit.Next));
         return fork;
     }
 
     // A server may leave its entries on disk, so the checkers must know them before it starts.
-    private static ReplicaLog MakeKnown(SimWorld fork, List<LogEntry> entries)
+    private static ReplicaLog MakeKnown(World fork, List<LogEntry> entries)
     {
         ReplicaLog replica = new(fork.Observer.PrefixHashes);
         entries.ForEach(entry => replica.Append(entry));

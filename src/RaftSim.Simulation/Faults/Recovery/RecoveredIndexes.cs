@@ -1,13 +1,10 @@
-using RaftSim.Simulation.Recovery;
-
-namespace RaftSim.Simulation.Checkers;
+namespace RaftSim.Simulation.Recovery;
 
 /// <summary>
 /// Checks that the indexes and session ids of a recovered cluster are above all that were given out before: by the original
 /// cluster, and after each earlier recovery of it. No recovery knows of another, because each works on its own copy.
 /// </summary>
-/// <param name="highestOfOriginal">Returns the highest index that a client of the original cluster can have seen.</param>
-internal sealed class RecoveredIndexes(Func<LogIndex> highestOfOriginal)
+internal sealed class RecoveredIndexes(IReadOnlyWorld original)
 {
     private static readonly Duration _day = Duration.Seconds(86_400);
 
@@ -21,11 +18,11 @@ internal sealed class RecoveredIndexes(Func<LogIndex> highestOfOriginal)
     public void BeginRecovery()
     {
         Date += _day;
-        _highestBefore = LogIndex.Max(_highest, highestOfOriginal());
+        _highestBefore = LogIndex.Max(_highest, original.Committed + original.Restores.IndexOffset);
     }
 
     /// <summary>Checks a number that the recovered cluster has given to a client.</summary>
-    public void Check(SimWorld recovered, string kind, LogIndex index)
+    public void Check(World recovered, string kind, LogIndex index)
     {
         if (index <= _highestBefore)
         {

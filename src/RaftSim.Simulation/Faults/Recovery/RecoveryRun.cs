@@ -9,7 +9,7 @@ namespace RaftSim.Simulation.Recovery;
 /// Raft's rules, so it works on copies of the data directories, which then run in a forked world. The original world continues
 /// unaffected.
 /// </summary>
-internal sealed class RecoveryRun(SimWorld world, Draw draw)
+internal sealed class RecoveryRun(World world, RecoveredIndexes recoveries, Draw draw)
 {
     /// <summary>The checker name under which violations are reported.</summary>
     public const string Name = "recovery";
@@ -23,7 +23,7 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
     /// <summary>Plans a recovery. Tests replace it.</summary>
     public Planner Plan { get; init; } = MembershipRecovery.Plan;
 
-    private WallTime Date => world.Checkers.Recoveries.Date;
+    private WallTime Date => recoveries.Date;
 
     /// <inheritdoc cref="MembershipRecovery.Plan"/>
     public delegate MembershipRecovery? Planner(
@@ -37,14 +37,14 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
     {
         try
         {
-            world.Checkers.Recoveries.BeginRecovery();
+            recoveries.BeginRecovery();
             List<OfflineDataDirectory> survivors = ChooseSurvivors(servers);
             if (survivors.Count == 0 || !TryRecover(survivors, out ServerAddress address))
             {
                 return false;
             }
 
-            new RecoveredCluster(world, survivors, address, _random).Run(ChooseOldDisk(survivors));
+            new RecoveredCluster(world, recoveries, survivors, address, _random).Run(ChooseOldDisk(survivors));
             return true;
         }
         catch (Exception exception)
@@ -76,12 +76,11 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
     // such servers are excluded.
     private List<OfflineDataDirectory> ChooseSurvivors(IEnumerable<int> servers)
     {
-        CommitHistory history = world.Checkers.Find<CommitHistory>()!;
         List<OfflineDataDirectory> copies =
         [
             .. servers.Select(world.At)
                 .Where(server => world.IsPresent(server.Number) && server.PendingLoss == PendingDiskLoss.None)
-                .Select(server => new OfflineDataDirectory(server, history, _random)).Where(CheckUsable),
+                .Select(server => new OfflineDataDirectory(server, world.Commits, _random)).Where(CheckUsable),
         ];
         while (copies.Count > 1 && copies.Exists(copy => IsMajority(copy.Configuration, copies)))
         {
@@ -114,7 +113,7 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
         [
             .. world.Servers.Except(survivors.Select(static survivor => survivor.Server))
                 .Where(server => world.IsPresent(server.Number) && server.PendingLoss == PendingDiskLoss.None)
-                .Select(server => new OfflineDataDirectory(server, world.Checkers.History, random)).Where(CheckUsable)
+                .Select(server => new OfflineDataDirectory(server, world.Commits, random)).Where(CheckUsable)
                 .Where(copy => copy.Reading.State.Cluster == survivors[0].Reading.State.Cluster)
                 .Where(static copy => copy.Entries.Count > 0 && !IsMajority(copy.Configuration, [copy])),
         ];

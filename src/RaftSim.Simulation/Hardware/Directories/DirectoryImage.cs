@@ -1,6 +1,6 @@
 using Microsoft.Win32.SafeHandles;
 
-namespace RaftSim.Simulation.Folders;
+namespace RaftSim.Simulation.Directories;
 
 /// <summary>A point-in-time copy of a real directory: what a process killed at that moment leaves behind.</summary>
 internal sealed class DirectoryImage

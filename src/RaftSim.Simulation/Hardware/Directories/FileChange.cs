@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Folders;
+namespace RaftSim.Simulation.Directories;
 
 /// <summary>The kinds of file system event.</summary>
 internal enum FileChangeKind : byte

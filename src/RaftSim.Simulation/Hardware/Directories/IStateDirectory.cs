@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Folders;
+namespace RaftSim.Simulation.Directories;
 
 /// <summary>The directory in which a state machine persists its state. It survives server restarts.</summary>
 internal interface IStateDirectory

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 
-namespace RaftSim.Simulation.Folders;
+namespace RaftSim.Simulation.Directories;
 
 /// <summary>
 /// Linux system calls that .NET does not expose in this form. <see cref="OpenIgnoringLocks"/> also works on macOS.

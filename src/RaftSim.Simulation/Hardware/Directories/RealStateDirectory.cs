@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 
-namespace RaftSim.Simulation.Folders;
+namespace RaftSim.Simulation.Directories;
 
 /// <summary>A temporary directory with real files. A crash leaves them as a killed process does.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "A watch ends with the batch of calls that it follows.")]

@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Folders;
+namespace RaftSim.Simulation.Directories;
 
 /// <summary>
 /// The simulated files of a <see cref="DiskTallyMachine"/>: a sequence of transactions that become durable in order. A crash

@@ -1,6 +1,6 @@
 using RaftSim.Server;
 
-namespace RaftSim.Simulation.Folders;
+namespace RaftSim.Simulation.Directories;
 
 /// <summary>The temporary directories of one world. They are deleted when it is closed, or else at process exit.</summary>
 internal sealed class TempDirectories

@@ -1,5 +1,4 @@
 using RaftSim.Server;
-using RaftSim.Simulation.Recording;
 using RaftSim.Wire;
 
 namespace RaftSim.Simulation;
@@ -33,7 +32,7 @@ public sealed partial class SimNetwork
     internal OutcomeHandler? OnOutcome { get; set; }
 
     /// <summary>Records when messages leave and when they arrive; null for no record.</summary>
-    internal RecordedMessages? Recorder { get; set; }
+    internal IMessageRecorder? Recorder { get; set; }
 
     /// <summary>
     /// Returns whether a server is up to receive messages. If it is not, a lost message does not count as a fault's effect.

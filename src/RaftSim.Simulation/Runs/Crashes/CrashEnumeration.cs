@@ -1,4 +1,3 @@
-using RaftSim.Simulation.Ending;
 using RaftSim.Storage;
 
 namespace RaftSim.Simulation.Crashes;
@@ -33,9 +32,9 @@ public sealed class CrashEnumeration
         _createWorld = make;
         _script = script;
         SimWorld world = make();
-        world.Disks.DiskSteps = Add;
+        world.Parts.Disks.DiskSteps = Add;
         script(world);
-        world.Disks.DiskSteps = null;
+        world.Parts.Disks.DiskSteps = null;
         Finish(world);
     }
 
@@ -75,9 +74,9 @@ public sealed class CrashEnumeration
         SimWorld world = _createWorld();
         try
         {
-            world.CrashAt(point, Downtime);
+            world.Parts.Disks.CrashAt(point, Downtime);
             _script(world);
-            if (world.DiskOperations(point.Server) < point.Operation)
+            if (world.Parts.Disks.DiskOperations(point.Server) < point.Operation)
             {
                 throw new InvalidOperationException("the script did not reach the operation: it is not deterministic");
             }
@@ -95,8 +94,8 @@ public sealed class CrashEnumeration
     private static void Finish(SimWorld world)
     {
         world.Settle();
-        new Liveness(world).Check();
-        world.RequireLogs();
+        world.Runner.NewLiveness().Check();
+        world.Parts.Observer.RequireLogs();
     }
 
     private void Add(DiskStep step)

@@ -1,7 +1,7 @@
 namespace RaftSim.Simulation.Ending;
 
 /// <summary>Schedules a state machine wake-up (an alarm) in an idle cluster, and requires that it fires on time.</summary>
-internal sealed class AlarmCheck(SimWorld world) : ServiceCheck(world)
+internal sealed class AlarmCheck(World world) : ServiceCheck(world)
 {
     // Allows for the messages, syncs and batches of the slowest world.
     private static readonly Duration _slack = Duration.Seconds(2);

@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Ending;
 /// Checks that corruption of a stopped server's data directory is always detected: the server rejects the directory, or it starts
 /// with all its data. The inspection tool must agree. Only copies are corrupted, so this needs no fault budget.
 /// </summary>
-internal sealed class CorruptionCheck(SimWorld world) : IChecker
+internal sealed class CorruptionCheck(World world) : IChecker
 {
     private const int Tries = 4;
 

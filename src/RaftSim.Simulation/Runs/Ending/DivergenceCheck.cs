@@ -10,7 +10,7 @@ namespace RaftSim.Simulation.Ending;
 /// contradicts must then refuse commands, and every other one must serve them. All of that must end when the states converge
 /// again.
 /// </summary>
-internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceCheck(world), IChecker
+internal sealed class DivergenceCheck(World world, Checksums checksums, Prng random) : ServiceCheck(world), IChecker
 {
     // The servers whose latest report is that their state has diverged.
     private readonly SortedSet<int> _reportingServers = [];
@@ -21,7 +21,7 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
     /// <inheritdoc/>
     public override string Name => "checksums";
 
-    private Duration Bound => World.Checkers.Checksums!.ReportBound;
+    private Duration Bound => World.Delays.DivergenceReport;
 
     /// <inheritdoc/>
     public void Raised(int server, in ServerEvent raised)
@@ -42,7 +42,7 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
         for (ulong i = 0; i < injections; i++)
         {
             int server = Members[random.Below((ulong)Members.Length)];
-            World.Checkers.Checksums!.MarkDiverged(server);
+            World.MarkDiverged(server);
             ServicesOf(server).InjectedDivergence = 1 + random.Below(2);
         }
 
@@ -82,7 +82,7 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
     }
 
     // A snapshot passes the diverged results on. Without a checksum of the state, they decide, so the majority is not known here.
-    private bool HaveResultsSpread() => Array.Exists(Members, server => World.Checkers.Checksums!.IsSuspect(server)
+    private bool HaveResultsSpread() => Array.Exists(Members, server => checksums.IsSuspect(server)
         && ServicesOf(server).InjectedDivergence == 0 && !ServicesOf(server).Has(TallyFeatures.Checksum));
 
     private string? FirstReportError() => Members.Select(ReportError).OfType<string>().FirstOrDefault();

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Ending;
 /// </summary>
 /// <param name="world">The world.</param>
 /// <param name="isByBytes">Whether the limit of 16 MiB is reached, and not that of 65,536 events.</param>
-internal sealed class EventBufferCheck(SimWorld world, bool isByBytes) : ServiceCheck(world)
+internal sealed class EventBufferCheck(World world, bool isByBytes) : ServiceCheck(world)
 {
     /// <inheritdoc/>
     public override string Name => "watches";

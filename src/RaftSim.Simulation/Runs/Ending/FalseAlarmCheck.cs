@@ -9,7 +9,7 @@ namespace RaftSim.Simulation.Ending;
 /// autopilot must be healthy, too.
 /// </summary>
 /// <param name="world">The world; its faults must have ended.</param>
-internal sealed class FalseAlarmCheck(SimWorld world)
+internal sealed class FalseAlarmCheck(World world)
 {
     public const string Name = "false-alarms";
 
@@ -57,7 +57,7 @@ internal sealed class FalseAlarmCheck(SimWorld world)
             if (!first.Healthy)
             {
                 world.Fail(Name, $"leadership moved from server {old} to server {world.Leader} in a healthy cluster, and the "
-                    + $"first state of the new leader is unhealthy: {Liveness.Describe(world)}");
+                    + $"first state of the new leader is unhealthy: {world.DescribeServers()}");
             }
         }
 

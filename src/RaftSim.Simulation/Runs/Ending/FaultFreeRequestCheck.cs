@@ -9,7 +9,7 @@ namespace RaftSim.Simulation.Ending;
 /// to <c>Require</c> has a single correct reply, which must arrive within three quarters of the RPC hold timeout. Other requests
 /// are retried until they succeed. Finally the leader is stopped, or servers are removed and rejoin.
 /// </summary>
-internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
+internal sealed class FaultFreeRequestCheck(World world, SkippedChecks skipped) : IChecker
 {
     private static readonly Duration _retryInterval = Duration.Milliseconds(250);
 
@@ -21,7 +21,7 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; }
 
-    private Duration Bound => Duration.Seconds(60) + world.Runner.Delays.Admission + world.Runner.Delays.HealthReport;
+    private Duration Bound => Duration.Seconds(60) + world.Delays.Admission + world.Delays.HealthReport;
 
     /// <summary>Runs the world, and throws <see cref="SimulationFailedException"/> at a wrong reply.</summary>
     public void Check()
@@ -133,7 +133,7 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
     private bool CanForceLeave(ServerOptions options)
     {
         bool mayWait = options.ElectionTimeout < options.RpcHoldTimeout && options.ElectionTimeout < options.RequestTimeout;
-        return world.Runner.CanCheck("force-leave", mayWait ? null : "a request expires within one ElectionTimeout");
+        return skipped.CanCheck("force-leave", mayWait ? null : "a request expires within one ElectionTimeout");
     }
 
     private void Stop(int leader)
@@ -141,7 +141,7 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
         ShutDown(leader);
         if (world.Leader is null)
         {
-            world.Fail(Name, $"no other server leads when server {leader} has stopped: {Liveness.Describe(world)}");
+            world.Fail(Name, $"no other server leads when server {leader} has stopped: {world.DescribeServers()}");
         }
 
         world.Restart(leader);
@@ -149,7 +149,7 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
 
     private void ShutDown(int server)
     {
-        world.Shutdown(server);
+        world.Processes.Shutdown(server);
         world.RunUntil(() => !world.IsUp(server), Bound);
     }
 
@@ -172,7 +172,7 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
     private bool TryRemovePruned(int server, int contacted)
     {
         ServerId id = IdOf(server);
-        if (world.Runner.Delays.PromotionObstacle is null)
+        if (world.Delays.PromotionObstacle is null)
         {
             world.RunFor(world.At(contacted).Options.AutopilotReconcileInterval);
         }
@@ -268,7 +268,7 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
             world.RunFor(_retryInterval);
         }
 
-        world.Fail(Name, $"without faults, server {server} does not {expectation}: {Liveness.Describe(world)}");
+        world.Fail(Name, $"without faults, server {server} does not {expectation}: {world.DescribeServers()}");
     }
 
     private static class CheckKey

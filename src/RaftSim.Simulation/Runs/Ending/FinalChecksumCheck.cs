@@ -5,7 +5,7 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Ending;
 
 /// <summary>Requires equal checksums after the faults, or that injected divergence is reported in time.</summary>
-internal sealed class FinalChecksumCheck(SimWorld world) : IChecker
+internal sealed class FinalChecksumCheck(World world) : IChecker
 {
     /// <inheritdoc/>
     public string Name => "checksums";
@@ -13,12 +13,12 @@ internal sealed class FinalChecksumCheck(SimWorld world) : IChecker
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; }
 
-    private Duration Bound => world.Checkers.Checksums!.ReportBound;
+    private Duration Bound => world.Delays.DivergenceReport;
 
     /// <summary>Checks the states once the servers have applied everything.</summary>
     public void Run()
     {
-        if (!world.Checkers.Checksums!.HasDivergence)
+        if (!world.HasDivergence)
         {
             RequireSameChecksums();
             return;

@@ -13,12 +13,14 @@ namespace RaftSim.Simulation.Ending;
 /// the voters must be those that the autopilot's policy wants.
 /// </summary>
 /// <param name="world">The world; its faults must have ended.</param>
-internal sealed class Liveness(SimWorld world)
+/// <param name="skipped">Gets the checks that the settings prevent.</param>
+/// <param name="autopilot">Knows how many voters autopilot wants; <see langword="null"/> if nothing has tracked that.</param>
+internal sealed class Liveness(World world, SkippedChecks skipped, AutopilotModel? autopilot)
 {
     private static readonly Duration _backlogBound = Duration.Seconds(300);
 
-    private readonly RecoveryDelays _delays = world.Runner.Delays;
-    private readonly VoterPolicyCheck _policy = new(world);
+    private readonly RecoveryDelays _delays = world.Delays;
+    private readonly VoterPolicyCheck _policy = new(world, autopilot);
     private readonly FalseAlarmCheck _alarms = new(world);
 
     private const int StabilityTries = 3;
@@ -54,12 +56,12 @@ internal sealed class Liveness(SimWorld world)
 
         if (Servers.Where(IsLockedOut).ToArray() is [int lockedOut, ..])
         {
-            HasAllServers = world.Runner.CanCheck($"the return of s{lockedOut}, and what follows it", _delays.AdmissionObstacle);
+            HasAllServers = skipped.CanCheck($"the return of s{lockedOut}, and what follows it", _delays.AdmissionObstacle);
         }
 
         // A pending request may be a removal, which would change the voter set that is checked next.
         RequireReplies();
-        if (HasAllServers && world.Has(Profile.Checked))
+        if (HasAllServers && world.Options.ChecksClusterLiveness)
         {
             CheckMembership();
         }
@@ -67,9 +69,9 @@ internal sealed class Liveness(SimWorld world)
 
     private void CheckMembership()
     {
-        _expectsPromotions = world.Runner.CanCheck("which servers vote and lead", _delays.PromotionObstacle);
+        _expectsPromotions = skipped.CanCheck("which servers vote and lead", _delays.PromotionObstacle);
         RequireVoters("not every server has exactly the expected servers as voters");
-        if (world.Runner.CanCheck("the final health report", _delays.HealthReportObstacle))
+        if (skipped.CanCheck("the final health report", _delays.HealthReportObstacle))
         {
             Require(AllAlive, StatusBound, "the leader does not consider every server alive");
             RequireVersionsReported();
@@ -141,7 +143,7 @@ internal sealed class Liveness(SimWorld world)
             world.Membership.IsHeterogeneous && _expectsPromotions ? _policy.FindViolation() : ("", "");
         world.Fail(
             name.Length > 0 ? name : Name,
-            $"{MembershipBound.Rounded()} after all faults ended, {(reason.Length > 0 ? reason : message)}: {Describe(world)}");
+            $"{MembershipBound.Rounded()} after all faults ended, {(reason.Length > 0 ? reason : message)}: {world.DescribeServers()}");
     }
 
     private void RequireVersionsReported()
@@ -149,7 +151,7 @@ internal sealed class Liveness(SimWorld world)
         if (!Await(() => _policy.MetadataError().Length == 0, StatusBound))
         {
             world.Fail(ExpectedChange.Upgrade,
-                $"{StatusBound.Rounded()} after all faults ended, {_policy.MetadataError()}: {Describe(world)}");
+                $"{StatusBound.Rounded()} after all faults ended, {_policy.MetadataError()}: {world.DescribeServers()}");
         }
 
         HasCheckedUpgrade = _expectsPromotions && (world.Versions.IsUpgraded || world.Options.Newcomers > 0);
@@ -173,7 +175,7 @@ internal sealed class Liveness(SimWorld world)
         if (world.Membership.IsHeterogeneous)
         {
             world.Fail(Name,
-                $"the set of voters became correct {StabilityTries} times, but changed again each time: {Describe(world)}");
+                $"the set of voters became correct {StabilityTries} times, but changed again each time: {world.DescribeServers()}");
         }
     }
 
@@ -243,7 +245,7 @@ internal sealed class Liveness(SimWorld world)
             ProbeBound);
         if (!succeeded)
         {
-            string reply = probe?.Reply?.ToString() ?? $"the last one has no reply: {Describe(world)}";
+            string reply = probe?.Reply?.ToString() ?? $"the last one has no reply: {world.DescribeServers()}";
             world.Fail(Name, $"no command succeeded through server {server} within {ProbeBound.Rounded()}: {reply}");
         }
     }
@@ -252,7 +254,7 @@ internal sealed class Liveness(SimWorld world)
     {
         if (!Await(condition, bound))
         {
-            world.Fail(Name, $"{bound.Rounded()} after all faults ended, {message}: {Describe(world)}");
+            world.Fail(Name, $"{bound.Rounded()} after all faults ended, {message}: {world.DescribeServers()}");
         }
     }
 
@@ -391,16 +393,4 @@ internal sealed class Liveness(SimWorld world)
         !sent.IsOver && sent.Request is not WaitRequest && (HasAllServers || sent.Request is not JoinRequest);
 
     /// <summary>Describes the Raft status of every server.</summary>
-    internal static string Describe(SimWorld world)
-    {
-        List<string> servers = [];
-        for (int server = 0; server < world.ServerCount; server++)
-        {
-            RaftStatus status = world.Status(server);
-            servers.Add($"s{server} {status.Role} term {status.Term} log {status.LastIndex}@{status.LastTerm} committed "
-                + $"{status.Commit}, {status.Configuration.VoterCount} voters of {status.Configuration.Servers.Length} servers");
-        }
-
-        return string.Join("; ", servers);
-    }
 }

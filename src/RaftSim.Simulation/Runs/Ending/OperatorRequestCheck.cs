@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Ending;
 /// Requires that an operator can write and read ACL records, and save and restore the state, after the faults. During
 /// faults a leader has reasons to reject these that no checker can see, such as a server whose version it does not know yet.
 /// </summary>
-internal sealed class OperatorRequestCheck(SimWorld world)
+internal sealed class OperatorRequestCheck(World world)
 {
     private const int TriesMax = 30;
     private const int DrawPart = 1;

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Ending;
 /// Exercises a service of a <see cref="TallyMachine"/> at the end of a run, where no fault excuses a wrong or late outcome. The
 /// servers still have the logs, snapshots and memberships that the faults have left.
 /// </summary>
-internal abstract class ServiceCheck(SimWorld world) : IChecker
+internal abstract class ServiceCheck(World world) : IChecker
 {
     // Some checks cost much memory or time for each server.
     private const int ServersMax = 15;
@@ -20,11 +20,11 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
     public bool? HasJudged { get; private set; }
 
     // A server that autopilot removes while it restarts needs several autopilot rounds to return.
-    private Duration Bound => Duration.Seconds(180) + world.Runner.Delays.Promotion + world.Runner.Delays.Reply;
+    private Duration Bound => Duration.Seconds(180) + world.Delays.Promotion + world.Delays.Reply;
 
     protected static Duration PollInterval => Duration.Milliseconds(100);
 
-    protected SimWorld World => world;
+    protected World World => world;
 
     /// <summary>The servers that belong to the cluster.</summary>
     protected int[] Members { get; private set; } = [];
@@ -82,7 +82,7 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
         }
 
         world.Fail(Name, $"for {Bound} without faults, server {server} gives no correct reply to {sent?.Request}; the last one "
-            + $"was {sent?.Reply?.ToString() ?? "none"}: {Liveness.Describe(world)}");
+            + $"was {sent?.Reply?.ToString() ?? "none"}: {world.DescribeServers()}");
         return null!;
     }
 

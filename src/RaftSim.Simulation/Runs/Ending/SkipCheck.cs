@@ -8,13 +8,13 @@ namespace RaftSim.Simulation.Ending;
 /// message. Nothing may be skipped while a member is down. Then every server must serve again, also after a start without the
 /// setting, and a session must learn of the skip. A mistyped setting must cause a warning and nothing else.
 /// </summary>
-internal sealed class SkipCheck(SimWorld world, Prng random) : ServiceCheck(world), IChecker
+internal sealed class SkipCheck(World world, Prng random) : ServiceCheck(world), IChecker
 {
     private int? _downServer;
     private int? _warningServer;
 
     /// <inheritdoc/>
-    public override string Name => SkipConsistency.Name;
+    public override string Name => SimApplyStage.SkipInvariantName;
 
     /// <inheritdoc/>
     public void Raised(int server, in ServerEvent raised)

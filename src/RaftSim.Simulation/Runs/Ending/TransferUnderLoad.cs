@@ -5,7 +5,7 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Ending;
 
 /// <summary>Moves leadership from the current leader to the next server while clients overload the leader.</summary>
-internal sealed class TransferUnderLoad(SimWorld world)
+internal sealed class TransferUnderLoad(World world)
 {
     private const int ClientsMax = 64;
     private static readonly Duration _backoff = Duration.Milliseconds(100);

@@ -10,7 +10,7 @@ namespace RaftSim.Simulation.Ending;
 /// servers. Retired servers are first removed from the configuration, as operators would do.
 /// </summary>
 /// <param name="world">The world; its faults must have ended.</param>
-internal sealed class VoterPolicyCheck(SimWorld world)
+internal sealed class VoterPolicyCheck(World world, AutopilotModel? autopilot)
 {
     private SimRequest? _removal;
     private (Configuration Configuration, AutopilotConfig Config, (string Name, string Reason) Found) _last;
@@ -26,7 +26,7 @@ internal sealed class VoterPolicyCheck(SimWorld world)
         AutopilotState? state = world.Leader is int leader ? world.Node(leader).AutopilotState : null;
         foreach (int server in Servers)
         {
-            ServerMetadata actual = world.Membership.GroundTruthOf(server);
+            ServerMetadata actual = ServerMetadata.Of(world.At(server));
             if (state?.Find(world.Status(server).Self)?.Server is not { } reported
                 || !string.Equals(reported.Version, actual.Version, StringComparison.Ordinal)
                 || reported.Meta.Count != actual.Meta.Count || reported.Meta.Except(actual.Meta).Any())
@@ -102,15 +102,14 @@ internal sealed class VoterPolicyCheck(SimWorld world)
         // After a long fault-free period, every server is healthy and stable.
         ModelCluster view = new(
             [
-                .. Servers.Select(server => ModelMember.Of(new($"s{server}"), world.Membership.GroundTruthOf(server), config) with
+                .. Servers.Select(server => ModelMember.Of(new($"s{server}"), ServerMetadata.Of(world.At(server)), config) with
                 {
                     IsVoter = configuration.IsVoter(world.Status(server).Self),
                 }),
             ],
             new($"s{leader}"),
             config,
-            world.Checkers.Find<AutopilotModel>()?.VoterTargets.Of(status, world.Servers[leader].Log)
-                ?? VoterBounds.Unknown);
+            autopilot?.VoterTargets.Of(status, world.Servers[leader].Log) ?? VoterBounds.Unknown);
         HasCheckedZones |= view.Zones.Length > 0 || view.Eligible.Length < view.Members.Length;
         return ExpectedChange.Find(view) is { } expected ? (expected.Checker, expected.Reason) : ("", "");
     }

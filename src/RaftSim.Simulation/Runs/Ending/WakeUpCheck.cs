@@ -4,7 +4,7 @@ namespace RaftSim.Simulation.Ending;
 internal static class WakeUpCheck
 {
     /// <summary>The name of the checker.</summary>
-    public const string Name = "wakes";
+    public const string Name = TallyServices.WakeInvariantName;
 
     // A wake-up that is scheduled later than this is not awaited.
     private const long HorizonTicks = 30 * TimeSpan.TicksPerSecond;
@@ -12,7 +12,7 @@ internal static class WakeUpCheck
     private static readonly Duration _timeout = Duration.Seconds(90);
 
     /// <summary>Lets the world run until the leader's state machine has had its wake-up, if that is due soon.</summary>
-    public static void Require(SimWorld world)
+    public static void Require(World world)
     {
         if (world.Leader is not int leader || world.At(leader).Apply?.Machine.WakeAt is not { } due
             || due.Ticks > world.Node(leader).State.Clock.ToTimeSpan().Ticks + HorizonTicks)

@@ -81,7 +81,7 @@ internal sealed partial class ScenarioVerb(string[] words, ServerResolver resolv
         ["update-peers", string name] => OnWorld(name, (world, server) => world.UpdatePeers(server)),
         ["copy-disk", string name] => OnWorld(name, (world, server) => world.CopyDisk(server)),
         ["copy-disk", string name, "in-place"] => OnWorld(name, (world, server) => world.CopyDisk(server, isInPlace: true)),
-        ["end-copies"] => Bind(backend => WorldOf(backend).Clones.StopClones()),
+        ["end-copies"] => Bind(backend => WorldOf(backend).Parts.Clones.StopClones()),
         _ => UsageError(),
     };
 

@@ -133,7 +133,7 @@ public sealed record SimScenario
     internal SimulationResult Record(DecisionLog decisions, Func<SimOptions, SimOptions>? adjust = null)
     {
         SimWorld world = World(adjust: adjust);
-        world.Decisions = decisions;
+        world.Parts.Filter.Decisions = decisions;
         return world.Runner.RunAndClose(Duration);
     }
 

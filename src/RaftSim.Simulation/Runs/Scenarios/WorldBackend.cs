@@ -23,11 +23,11 @@ internal sealed class WorldBackend(SimWorld world, SimScenario scenario) : SimBa
     public override bool IsConfigCommitted =>
         Leader is int leader && world.Status(leader).ConfigurationIndex <= world.Status(leader).Commit;
 
-    public override AutopilotState? Health => Leader is int leader ? world.Node(leader).AutopilotState : null;
+    public override AutopilotState? Health => Leader is int leader ? world.Parts.Node(leader).AutopilotState : null;
 
-    public override Duration HealthInterval => world.Servers[0].Options.AutopilotStateInterval;
+    public override Duration HealthInterval => world.Parts.Servers[0].Options.AutopilotStateInterval;
 
-    public override Duration ElectionTimeout => world.Servers[0].Options.ElectionTimeout;
+    public override Duration ElectionTimeout => world.Parts.Servers[0].Options.ElectionTimeout;
 
     public override Configuration StoredConfig =>
         Enumerable.Range(0, ServerCount).Select(world.Status).MaxBy(static status => status.ConfigurationIndex).Configuration;
@@ -36,28 +36,28 @@ internal sealed class WorldBackend(SimWorld world, SimScenario scenario) : SimBa
 
     public override ServerId IdOf(int server) => world.Status(server).Self;
 
-    public override ServerAddress AddressOf(int server) => world.AddressOf(server);
+    public override ServerAddress AddressOf(int server) => world.Parts.AddressOf(server);
 
     public override (string? Id, string? Address) Identify(int server) =>
-        world.Addresses.HasMoved ? world.Addresses.Identify(world.At(server)) : base.Identify(server);
+        world.Parts.Addresses.HasMoved ? world.Parts.Addresses.Identify(world.Parts.At(server)) : base.Identify(server);
 
     public override bool IsUp(int server) => world.IsUp(server);
 
-    public override bool IsPresent(int server) => world.IsPresent(server);
+    public override bool IsPresent(int server) => world.Parts.IsPresent(server);
 
-    public override bool IsPaused(int server) => world.At(server).PausedUntil > world.Timeline.Now;
+    public override bool IsPaused(int server) => world.Parts.At(server).PausedUntil > world.Parts.Timeline.Now;
 
     public override bool Reaches(int from, int to) => !world.Network.IsBlocked(from, to);
 
     public override bool IsListedAsFailed(int server) =>
         Health?.Find(IdOf(server)) is { Server.NodeStatus: NodeStatus.Failed or NodeStatus.Left };
 
-    public override bool IsWiped(int server, in ConfiguredServer entry) => world.DiskOf(server) != entry.Disk;
+    public override bool IsWiped(int server, in ConfiguredServer entry) => world.Parts.DiskOf(server) != entry.Disk;
 
     // Only a pause or a stalled disk sets DisturbedAt to a time in the future.
-    public override ServerFault DiskFaultOf(int server) => world.At(server) switch
+    public override ServerFault DiskFaultOf(int server) => world.Parts.At(server) switch
     {
-        { DisturbedAt: long until } when until > world.Timeline.Now => ServerFault.StalledDisk,
+        { DisturbedAt: long until } when until > world.Parts.Timeline.Now => ServerFault.StalledDisk,
         { Disk.IsFull: true } => ServerFault.FullDisk,
         { DiskSlowdown: > 1 } => ServerFault.SlowDisk,
         _ => ServerFault.None,
@@ -80,7 +80,7 @@ internal sealed class WorldBackend(SimWorld world, SimScenario scenario) : SimBa
 
     public override void Schedule(Duration span, Action action) => world.Runner.Schedule(span, action);
 
-    public override void Log(WorldEvent raised) => world.Log(raised);
+    public override void Log(WorldEvent raised) => world.Parts.Log(raised);
 
     public override void Crash(int server, SimDiskCrash loss) => world.Crash(server, loss);
 
@@ -91,13 +91,13 @@ internal sealed class WorldBackend(SimWorld world, SimScenario scenario) : SimBa
     public override void Restart(int server) => Start(server, world.Restart);
 
     public override void Upgrade(int server, string version, Duration down) =>
-        world.Versions.UpgradeInPlace(server, version, down + Scenario.StartDelay);
+        world.Parts.Versions.UpgradeInPlace(server, version, down + Scenario.StartDelay);
 
     public override void Wipe(int server) => world.Wipe(server);
 
     public override void Pause(int server, Duration span) => world.Pause(server, span);
 
-    public override void Add(int server) => Start(server, world.Membership.AddServer);
+    public override void Add(int server) => Start(server, world.Parts.Membership.AddServer);
 
     public override void Isolate(int server) => world.Isolate(server);
 
@@ -109,7 +109,7 @@ internal sealed class WorldBackend(SimWorld world, SimScenario scenario) : SimBa
 
     public override void HealLink(int one, int other) => world.MendLink(one, other);
 
-    public override void Delay(int one, int other, Duration oneWay) => world.Links.DelayLink(one, other, oneWay);
+    public override void Delay(int one, int other, Duration oneWay) => world.Parts.Links.DelayLink(one, other, oneWay);
 
     public override void Heal() => world.Heal();
 

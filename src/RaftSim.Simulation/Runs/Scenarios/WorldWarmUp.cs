@@ -21,7 +21,7 @@ internal sealed class WorldWarmUp(WorldBackend backend)
     private readonly SimWorld _world = backend.World;
     private readonly ScenarioCluster _cluster = backend.Scenario.Cluster;
 
-    private ServerOptions Options => _world.Servers[0].Options;
+    private ServerOptions Options => _world.Parts.Servers[0].Options;
 
     private IEnumerable<int> InitialServers => Enumerable.Range(0, backend.ServerCount - _cluster.Added);
 
@@ -75,13 +75,13 @@ internal sealed class WorldWarmUp(WorldBackend backend)
         SuspendAutopilot(false);
         foreach (int server in InitialServers.Where(_world.IsUp))
         {
-            _world.Node(server).Preference.ForgetTransfers();
+            _world.Parts.Node(server).Preference.ForgetTransfers();
         }
 
         if (backend.Leader is int leader && _cluster.ListsNonVoters)
         {
-            SimServer leading = _world.At(leader);
-            WallTime now = leading.WallClockOrigin + new Duration(leading.TimeAt(_world.Timeline.Now).Nanos);
+            SimServer leading = _world.Parts.At(leader);
+            WallTime now = leading.WallClockOrigin + new Duration(leading.TimeAt(_world.Parts.Timeline.Now).Nanos);
             RewriteTimestamps(static first => first, (server, since) =>
                 _cluster.At(server).NonVoterHealthyFor is { } healthy ? now + new Duration(-ClampAge(healthy).Nanos) : since);
         }
@@ -89,14 +89,14 @@ internal sealed class WorldWarmUp(WorldBackend backend)
 
     private static Duration ClampAge(Duration age) => age < _ageMax ? age : _ageMax;
 
-    private bool HasPolicy() => InitialServers.Select(_world.At).Any(server =>
+    private bool HasPolicy() => InitialServers.Select(_world.Parts.At).Any(server =>
         server.Options.Meta.Count > 0 || !string.Equals(server.Options.Version, Options.Version, StringComparison.Ordinal));
 
     private void SuspendAutopilot(bool isSuspended)
     {
         foreach (int server in InitialServers.Where(_world.IsUp))
         {
-            _world.Node(server).Autopilot.IsPaused = isSuspended;
+            _world.Parts.Node(server).Autopilot.IsPaused = isSuspended;
         }
     }
 
@@ -105,9 +105,9 @@ internal sealed class WorldWarmUp(WorldBackend backend)
     private void AssignAllPeers()
     {
         ListedPeer[] all =
-            [.. InitialServers.Select(server => new ListedPeer(_world.At(server).Options.Name, backend.AddressOf(server)))];
+            [.. InitialServers.Select(server => new ListedPeer(_world.Parts.At(server).Options.Name, backend.AddressOf(server)))];
         foreach (SimServer voter in InitialServers.Where(server => _cluster.ListsNonVoters && _cluster.At(server).IsVoter)
-            .Select(_world.At))
+            .Select(_world.Parts.At))
         {
             voter.Options = voter.Options with { Peers = all };
         }
@@ -191,7 +191,7 @@ internal sealed class WorldWarmUp(WorldBackend backend)
             return;
         }
 
-        _world.Node(leader).Autopilot.Driver.SetState(state with
+        _world.Parts.Node(leader).Autopilot.Driver.SetState(state with
         {
             FirstStateTime = first(state.FirstStateTime),
             Servers =

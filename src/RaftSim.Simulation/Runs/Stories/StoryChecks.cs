@@ -9,7 +9,7 @@ namespace RaftSim.Simulation;
 /// Ends a story with the checks of <see cref="SimWorld.Run"/> that need neither healing nor time, and lists in the result what
 /// the story has not shown.
 /// </summary>
-internal sealed class StoryChecks(SimWorld world)
+internal sealed class StoryChecks(World world, SeedRun run)
 {
     private const string Replicas = "replicas";
 
@@ -19,12 +19,12 @@ internal sealed class StoryChecks(SimWorld world)
     public string? LostMajority { get; private set; }
 
     /// <summary>The workload that the story has started last; <see langword="null"/> for none, and after a run's start.</summary>
-    public StoryWorkload? Workload => world.Runner.Injector is null ? _workloads.LastOrDefault() : null;
+    public StoryWorkload? Workload => run.Injector is null ? _workloads.LastOrDefault() : null;
 
     /// <summary>Must be called when a server has lost its disk. Later, the servers may have formed another cluster.</summary>
     public void RecordLostDisk(SimServer server)
     {
-        if (LostMajority is null && world.Runner.Injector is null
+        if (LostMajority is null && run.Injector is null
             && !new FaultBudget(world, ignoresSuspects: false).IsRecoverable())
         {
             LostMajority = $"{SeedRun.LostDisks}, when s{server.Number} was wiped at {world.Now.Rounded()}";
@@ -37,7 +37,7 @@ internal sealed class StoryChecks(SimWorld world)
     /// <summary>Runs the checks, unless the story has called <see cref="SimWorld.Run"/>, which has its own.</summary>
     public void Run()
     {
-        if (world.Runner.Injector is not null)
+        if (run.Injector is not null)
         {
             return;
         }
@@ -47,7 +47,7 @@ internal sealed class StoryChecks(SimWorld world)
         if (world.StateDirectories.AreClosed)
         {
             ListIf(world.HasUserMachine, Replicas, "the story has closed its state machines");
-            ListIf(world.Runner.Requirements.Count > 0, "requirements", "the story has closed its state machines");
+            ListIf(run.Requirements.Count > 0, "requirements", "the story has closed its state machines");
             return;
         }
 
@@ -61,18 +61,18 @@ internal sealed class StoryChecks(SimWorld world)
             _workloads.ForEach(workload => world.RunChecked(workload.RequireValidCommands));
         }
 
-        if (world.Checkers.Results is { } results)
+        if (run.Checkers.Find<ReplicaComparison>() is { Results: var results })
         {
             world.RunChecked(() => CompareReplicas(results));
         }
 
-        world.Runner.RequireLatencies(world.Checkers.Times.Current());
+        run.RequireLatencies(run.Times.Current());
     }
 
     // A workload that has not written by chance is only listed.
     private void RequireClientsForStandstill()
     {
-        if (world.Runner.Requirements.Any(static requirement => requirement.Measure == RunMeasure.Standstill)
+        if (run.Requirements.Any(static requirement => requirement.Measure == RunMeasure.Standstill)
             && !_workloads.Exists(static workload => workload.MayWrite)
             && !world.Requests.Any(static sent => sent.Request is ProposeRequest))
         {
@@ -83,7 +83,7 @@ internal sealed class StoryChecks(SimWorld world)
 
     private void ListUnchecked()
     {
-        WorkloadDriver driver = world.Runner.Driver;
+        WorkloadDriver driver = run.Driver;
         List<StoryWorkload> writers = _workloads.FindAll(static workload => workload.IsWriter);
         bool lacksWrites = writers.Count == 0 || writers.Exists(static writer => writer.HasWrittenInVain);
         bool hasRunSteady = _workloads.Exists(static workload => workload.IsSteady);
@@ -94,13 +94,13 @@ internal sealed class StoryChecks(SimWorld world)
             "none of its valid writes has succeeded, or without writes, none of its reads");
         ListIf(LostMajority is not null, "acknowledged writes", SeedRun.LostDisks);
         ListIf(driver.HasFinish, $"{nameof(ISimCaller)}.{nameof(ISimCaller.Finish)}", "only Run calls it");
-        foreach (Requirement requirement in world.Runner.Requirements)
+        foreach (Requirement requirement in run.Requirements)
         {
             bool isStandstill = requirement.Measure == RunMeasure.Standstill;
             ListIf(isStandstill && !hasRunSteady, $"{requirement}", "no workload with steady writes ran");
             ListIf(isStandstill && hasRunSteady && hasRunSparse, $"{requirement}", "a workload wrote less than once a second");
             ListIf(
-                !isStandstill && world.Checkers.Times.OpenStandstill > requirement.Limit, $"{requirement}",
+                !isStandstill && run.Times.OpenStandstill > requirement.Limit, $"{requirement}",
                 "the story ends in a longer standstill");
         }
     }
@@ -109,26 +109,26 @@ internal sealed class StoryChecks(SimWorld world)
     {
         if (!results.Log.Any(static applied => applied.IsCommand))
         {
-            world.Runner.CanCheck(Replicas, "no command was applied");
+            run.Skipped.CanCheck(Replicas, "no command was applied");
             return;
         }
 
         if (results.FirstAppliedByNewer is null && Array.TrueForAll(world.Servers, IsOlder))
         {
-            world.Runner.CanCheck(Replicas, "only the older version has run");
+            run.Skipped.CanCheck(Replicas, "only the older version has run");
             return;
         }
 
         if (HasCompactedRetiredCommands(results))
         {
-            world.Runner.CanCheck(Replicas, "the newer version refuses commands that only the older one has applied");
+            run.Skipped.CanCheck(Replicas, "the newer version refuses commands that only the older one has applied");
             return;
         }
 
         SimServer[] members = Array.FindAll(world.Servers, server => world.IsPresent(server.Number));
         SimServer[] compared = Array.FindAll(members, server => server.Apply?.LastApplied >= results.Last && !IsOlder(server));
         ListIf(compared.Length < members.Length, "some replicas", "their servers are down, behind or on the older version");
-        ServerReplica[] servers = Array.ConvertAll(compared, static server => server.Apply!.AsReplica());
+        ServerReplica[] servers = Array.ConvertAll(compared, ReplicaComparison.ReplicaOf);
         byte[][] queries = world.Commands.SampleQueries();
 
         // An invented command might be fatal, or require a version that the story never reaches. An upgrade that stops all
@@ -154,10 +154,10 @@ internal sealed class StoryChecks(SimWorld world)
     private bool IsValidCommand(SimRequest sent) =>
         sent.Request is ProposeRequest command && (sent.Reply is CommandReply || NewestAccepts(command.Payload));
 
-    private bool NewestAccepts(ReadOnlyMemory<byte> command) => KnownCommands.Accepts(world.Versions.Validator, command);
+    private bool NewestAccepts(ReadOnlyMemory<byte> command) => CommandValidation.Accepts(world.Versions.Validator, command);
 
     private bool IsOlder(SimServer server) => world.Options.UpgradedStateMachine is not null && !server.Code.RunsNew;
 
     private void ListIf(bool isUnchecked, string subject, string obstacle) =>
-        world.Runner.CanCheck(subject, isUnchecked ? obstacle : null);
+        run.Skipped.CanCheck(subject, isUnchecked ? obstacle : null);
 }

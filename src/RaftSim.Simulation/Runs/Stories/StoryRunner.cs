@@ -55,7 +55,7 @@ internal sealed class StoryRunner(Action<SimWorld> story, int servers, SimOption
     // Unless a checker has found a violation, the story's exception counts as one.
     private static SimulationResult ResultOf(SimWorld world, Exception failure) => world.Result with
     {
-        Violation = world.Loop.Violation ?? new("story", world.Now, $"{failure.GetType().Name}: {failure.Message}"),
+        Violation = world.Parts.Loop.Violation ?? new("story", world.Now, $"{failure.GetType().Name}: {failure.Message}"),
         ReplayCommand = $"the same call of RunSeeds, with seeds: 1, firstSeed: {world.Seed}",
     };
 
@@ -65,7 +65,7 @@ internal sealed class StoryRunner(Action<SimWorld> story, int servers, SimOption
         try
         {
             // SimWorld.Run only returns a violation, and the story may have caught one.
-            failure = Catch(() => story(world)) ?? Catch(() => world.Result.RequireSuccess()) ?? Catch(world.RequireLogs)
+            failure = Catch(() => story(world)) ?? Catch(() => world.Result.RequireSuccess()) ?? Catch(world.Parts.Observer.RequireLogs)
                 ?? Catch(world.Runner.Story.Run);
         }
         finally
@@ -90,10 +90,10 @@ internal sealed class StoryRunner(Action<SimWorld> story, int servers, SimOption
             $"clients: {result.Acknowledged} commands acknowledged, longest standstill {result.Times.Standstill.Rounded()}"
                 + result.Times.StandstillStart
                 + (world.Runner.Driver.HasRunForStory ? "" : "; StartWorkload was not called"),
-            .. world.Servers.Select(static server => $"s{server.Number}: {(server.IsUp ? server.Status.Role : "down")}, "
+            .. world.Parts.Servers.Select(static server => $"s{server.Number}: {(server.IsUp ? server.Status.Role : "down")}, "
                 + (server.Status.Configuration.IsVoter(server.Status.Self) ? "voter, " : "no vote, ")
                 + $"term {server.Status.Term}, last index {server.Status.LastIndex}, id {server.Status.Self}"),
-            world.History.DescribeLatest(HistoryLines),
+            world.Parts.History.DescribeLatest(HistoryLines),
         ];
         if (!isFirstSeed && options is { Checkers.Count: > 0 })
         {
@@ -113,14 +113,14 @@ internal sealed class StoryRunner(Action<SimWorld> story, int servers, SimOption
     {
         SimWorld world = new(failed.Seed, servers, options) { Record = new RunRecord() };
         Exception? failure = Play(world);
-        if (failure is null || world.Tracer.Hash != failed.Tracer.Hash)
+        if (failure is null || world.Parts.Tracer.Hash != failed.Parts.Tracer.Hash)
         {
             report.Add($"the seed {(failure is null ? "passed" : "failed differently")} when it ran again for the timeline, "
                 + "so the story depends on a clock, random numbers or shared state");
         }
 
         // The hash tells apart the stories that fail for one seed.
-        string path = Path.GetFullPath($"seed-{failed.Seed}-{failed.Tracer.Hash % 0x1_0000_0000UL:x8}.html");
+        string path = Path.GetFullPath($"seed-{failed.Seed}-{failed.Parts.Tracer.Hash % 0x1_0000_0000UL:x8}.html");
         using StreamWriter page = new(path);
         world.Record!.Result = failure is null ? null : ResultOf(world, failure);
         world.Record.WriteHtml(page);

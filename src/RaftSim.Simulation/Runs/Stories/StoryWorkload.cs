@@ -6,14 +6,14 @@ namespace RaftSim.Simulation;
 /// <summary>One of the workloads that a story has started, and what its clients have achieved.</summary>
 /// <param name="world">The world, at the start of the workload.</param>
 /// <param name="defaultSource">Returns the command for a number, unless the user supplies the commands.</param>
-internal sealed class StoryWorkload(SimWorld world, Func<ulong, byte[]> defaultSource)
+internal sealed class StoryWorkload(World world, Func<ulong, byte[]> defaultSource)
 {
     private const int SampleCommands = 1_000;
 
     // A custom client gets every other step, so it can then write once a second.
     private static readonly Duration _customGapMax = Duration.Milliseconds(500);
 
-    private readonly Workload _workload = world.Runner.Workload;
+    private readonly Workload _workload = world.Workload;
     private readonly Func<ulong, byte[]>? _customSource = world.Commands.CommandSource;
     private readonly List<SimRequest> _generatedCommands = [];
     private readonly List<SimRequest> _customCommands = [];
@@ -34,7 +34,7 @@ internal sealed class StoryWorkload(SimWorld world, Func<ulong, byte[]> defaultS
 
     /// <summary>Whether its <see cref="ISimCaller"/> has had no success: with a valid command if it writes, or a read.</summary>
     public bool HasCustomClientFailed => _customCommands.Count > 0
-        ? !_customCommands.Exists(sent => sent.Reply is CommandReply && Accepts(world.Versions.Validator, sent))
+        ? !_customCommands.Exists(sent => sent.Reply is CommandReply && Accepts(world.Validator, sent))
         : _hasCustomStep && !_customReads.Exists(static sent => sent.Reply is not (null or ErrorReply));
 
     /// <summary>Must be called for each step of the workload, even if no server is up.</summary>
@@ -72,7 +72,7 @@ internal sealed class StoryWorkload(SimWorld world, Func<ulong, byte[]> defaultS
 
         // The few commands that a short story sends do not show what else the generator makes.
         return hasOutlasted && !Enumerable.Range(0, SampleCommands)
-            .Any(number => KnownCommands.Accepts(world.Versions.Validator, (_customSource ?? defaultSource)((ulong)number)));
+            .Any(number => CommandValidation.Accepts(world.Validator, (_customSource ?? defaultSource)((ulong)number)));
     }
 
     /// <summary>Requires that the newest state machine accepts any command that its generator can make.</summary>
@@ -89,5 +89,5 @@ internal sealed class StoryWorkload(SimWorld world, Func<ulong, byte[]> defaultS
     }
 
     private static bool Accepts(IStateMachine machine, SimRequest command) =>
-        KnownCommands.Accepts(machine, ((ProposeRequest)command.Request).Payload);
+        CommandValidation.Accepts(machine, ((ProposeRequest)command.Request).Payload);
 }

@@ -47,22 +47,23 @@ internal static class DrawnServices
     {
         if (features.HasFlag(TallyFeatures.Wakes) && draw.PerMille(ServiceKey.AlarmCheck, 500))
         {
-            yield return new AlarmCheck(world);
+            yield return new AlarmCheck(world.Parts);
         }
 
         if (features.HasFlag(TallyFeatures.Events) && draw.PerMille(ServiceKey.HasEventBufferCheck, 80))
         {
-            yield return new EventBufferCheck(world, isByBytes: draw.PerMille(ServiceKey.OverflowsByBytes, 300));
+            yield return new EventBufferCheck(world.Parts, isByBytes: draw.PerMille(ServiceKey.OverflowsByBytes, 300));
         }
 
         if (features.HasFlag(TallyFeatures.FatalCommand))
         {
-            yield return new SkipCheck(world, draw.At(ServiceKey.FatalCommand).Stream());
+            yield return new SkipCheck(world.Parts, draw.At(ServiceKey.FatalCommand).Stream());
         }
 
         if (draw.PerMille(ServiceKey.DivergenceCheck, 200))
         {
-            yield return new DivergenceCheck(world, draw.At(ServiceKey.DivergenceCheck).Stream());
+            yield return new DivergenceCheck(
+                world.Parts, world.Checkers.Find<Checksums>()!, draw.At(ServiceKey.DivergenceCheck).Stream());
         }
     }
 

@@ -42,7 +42,8 @@ internal static class SwarmWorlds
         int latencyScale = isLowLatency ? 1 : 2 << draw.Below(SwarmKey.LatencyScale, 8);
         SimOptions options = new()
         {
-            Profile = Profile.Swarm,
+            SendsRareRequests = true,
+            EndsWithFaultFreeChecks = true,
             Network = LinkOptions.Calm with
             {
                 DelayMin = LinkOptions.Calm.DelayMin * latencyScale,
@@ -69,11 +70,9 @@ internal static class SwarmWorlds
         SimOptions withServices = hasServices ? DrawnServices.AddTo(limited, seed) : limited;
         int count = servers ?? Math.Max(shape.Servers, adjusted.Newcomers + 1);
         Workload adjustedWorkload = adjusted.Workload?.WithDefaultsFrom(workload) ?? workload;
-        SimWorld world = new(seed, count, withServices)
-        {
-            Origin = new(plan, adjustedWorkload, disabled, zones, IsAdjusted: !ReferenceEquals(adjusted, options)),
-        };
-        return world.WithFaults(plan).WithWorkload(world.Origin.Workload);
+        SimWorld world = new(seed, count, withServices);
+        world.Runner.Origin = new(plan, adjustedWorkload, disabled, zones, IsAdjusted: !ReferenceEquals(adjusted, options));
+        return world.WithFaults(plan).WithWorkload(adjustedWorkload);
 
         bool Has(SwarmTraits trait) => (disabled & trait) == SwarmTraits.None;
 
@@ -236,20 +235,9 @@ internal static class SwarmWorlds
     {
         bool hasFew = draw.PerMille(SwarmKey.HasFewHeartbeats, 850);
         return draw.PerMille(SwarmKey.HasShortTimeouts, 500)
-            ? WithShortTimeouts(options) with { HeartbeatInterval = Duration.Milliseconds(hasFew ? 100 : 40) }
+            ? Processes.WithShortTimeouts(options) with { HeartbeatInterval = Duration.Milliseconds(hasFew ? 100 : 40) }
             : options with { HeartbeatInterval = hasFew ? Duration.Milliseconds(66) : options.HeartbeatInterval };
     }
-
-    /// <summary>Shortens all intervals, so that there are more elections and more rounds of autopilot in the same time.</summary>
-    public static ServerOptions WithShortTimeouts(ServerOptions options) => options with
-    {
-        ElectionTimeout = Duration.Milliseconds(400),
-        AnnounceInterval = Duration.Milliseconds(500),
-        FailureTimeout = Duration.Seconds(2),
-        AutopilotStateInterval = Duration.Milliseconds(500),
-        AutopilotReconcileInterval = Duration.Seconds(2),
-        InitialAutopilot = options.InitialAutopilot with { ServerStabilizationTime = Duration.Seconds(2) },
-    };
 
     // Lowers the limits until a few tokens and the state of a TallyMachine reach them. A custom state machine's state may be so
     // large that saving it in small parts would take longer than the run.

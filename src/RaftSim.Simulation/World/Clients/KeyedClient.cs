@@ -6,7 +6,7 @@ namespace RaftSim.Simulation;
 /// A client that sends commands with idempotency keys, and retries them as a real one does, over a faulty connection. It also
 /// repeats earlier commands, and reuses their keys for other ones. All of this depends only on the draws.
 /// </summary>
-internal sealed class KeyedClient(SimWorld world)
+internal sealed class KeyedClient(World world)
 {
     // The sub-stream of a call's draw for its connection.
     private const int LinkPart = 0;
@@ -48,20 +48,20 @@ internal sealed class KeyedClient(SimWorld world)
         call.Replies.Add(reply);
         if (call.Retries.HandleReply(reply) is { } final)
         {
-            world.Checkers.Keys?.CheckCall(call.Replies, final);
+            world.Listeners.KeyedCallEnded?.Invoke(call.Replies, final);
             return;
         }
 
         world.Clients.After(call.Retries.Backoff, () =>
         {
             // After the faults, the checks need a cluster without client traffic.
-            if (world.Runner.Driver.IsRunning && call.Retries.MayRetry(world.Clients.Now))
+            if (world.Clients.IsWorkloadRunning && call.Retries.MayRetry(world.Clients.Now))
             {
                 Attempt(call, (server + 1) % world.ServerCount);
             }
             else
             {
-                world.Checkers.Keys?.CheckCall(call.Replies, call.Retries.OutcomeUnknown);
+                world.Listeners.KeyedCallEnded?.Invoke(call.Replies, call.Retries.OutcomeUnknown);
             }
         });
     });

@@ -7,7 +7,7 @@ namespace RaftSim.Simulation;
 /// Generates a workload's rare requests, about one per second: diagnostic reads, requests for nonexistent targets, and boundary
 /// values. None of them changes the membership or the leader.
 /// </summary>
-internal sealed class RareRequests(SimWorld world)
+internal sealed class RareRequests(World world)
 {
     private const string UnknownAddress = "nowhere:4647";
 
@@ -20,7 +20,7 @@ internal sealed class RareRequests(SimWorld world)
     public void Act(Draw draw, int server, Duration gap)
     {
         int perMille = (int)Math.Min(gap.Nanos / 1_000_000, 500);
-        if (!world.Has(Profile.Swarm) || !world.IsUp(server) || !draw.PerMille(RareKey.IsDue, perMille))
+        if (!world.Options.SendsRareRequests || !world.IsUp(server) || !draw.PerMille(RareKey.IsDue, perMille))
         {
             return;
         }

@@ -4,7 +4,7 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation;
 
 /// <summary>Passes requests to servers, and receives their replies and events.</summary>
-internal sealed class RequestDispatcher(SimWorld world)
+internal sealed class RequestDispatcher(World world)
 {
     private readonly List<SimRequest> _requests = [];
 
@@ -15,6 +15,9 @@ internal sealed class RequestDispatcher(SimWorld world)
 
     public int Acknowledged { get; private set; }
 
+    /// <summary>Who calls <see cref="Request"/> at the moment.</summary>
+    public RequestSender Sender { get; set; } = RequestSender.Other;
+
     /// <summary>For tests: replaces the reply that a server sends to a client.</summary>
     public Func<ServerRequest, ServerReply, ServerReply>? TamperReply { get; set; }
 
@@ -22,8 +25,7 @@ internal sealed class RequestDispatcher(SimWorld world)
     public Func<string, string>? RewriteText { get; set; }
 
     /// <inheritdoc cref="SimWorld.Request"/>
-    public SimRequest Request(int server, ServerRequest request) => Send(
-        server, request, world.Runner.Driver.IsInCustomClient ? RequestSender.CustomClient : RequestSender.Other, onReply: null);
+    public SimRequest Request(int server, ServerRequest request) => Send(server, request, Sender, onReply: null);
 
     /// <inheritdoc cref="SimWorld.Propose"/>
     public SimRequest Propose(int server, ReadOnlyMemory<byte> payload) => Request(server, new ProposeRequest(payload));
@@ -69,7 +71,7 @@ internal sealed class RequestDispatcher(SimWorld world)
             OnReply = onReply, Sender = sender,
         };
         _requests.Add(sent);
-        world.Runner.Story.Workload?.RecordRequest(sent);
+        world.Listeners.RequestSent?.Invoke(sent);
         world.Record?.RecordRequest(sent);
         target.PendingRequests.Add(sent);
         if (world.Trace is not null || world.Filter.Cause is not null)
@@ -87,18 +89,14 @@ internal sealed class RequestDispatcher(SimWorld world)
         world.Tracer.Mix(sent.Id);
         world.RunChecked(() =>
         {
-            foreach (Action<int, ServerRequest> check in world.Checkers.ListenersTo(target).Requested)
-            {
-                check(server, request);
-            }
-
-            bool mayBatch = sender == RequestSender.Workload && world.Runner.Workload.HasBursts;
+            world.ListenersTo(server).Requested?.Invoke(server, request);
+            bool mayBatch = sender == RequestSender.Workload && world.Workload.HasBursts;
             world.Clients.Hosts[target.Number].Call(sent, mayBatch);
         });
         return sent;
     }
 
-    public sealed class Listener(SimWorld world, SimServer server) : IServerEvents
+    public sealed class Listener(World world, SimServer server) : IServerEvents
     {
         public void Replied(ulong requestId, ServerReply reply)
         {
@@ -121,7 +119,7 @@ internal sealed class RequestDispatcher(SimWorld world)
             }
 
             reply = world.Calls.TamperReply?.Invoke(request.Request, reply) ?? reply;
-            world.Checkers.Replies?.OnReply(requestId, reply);
+            world.Listeners.Replying?.Invoke(requestId, reply);
             request.Reply = reply;
             request.AnsweredAt = world.Now;
             server.PendingRequests.Remove(request);
@@ -133,7 +131,7 @@ internal sealed class RequestDispatcher(SimWorld world)
             }
 
             world.Tracer.Mix(requestId);
-            world.Tracer.Mix(world.Has(Profile.Checked) ? OutputDigest.Of(reply) : 0);
+            world.Tracer.Mix(world.Options.HashesContents ? OutputDigest.Of(reply) : 0);
             if (world.Trace is not null)
             {
                 world.Tracer.Log(server, $"answers request {requestId}: {reply}");
@@ -142,10 +140,7 @@ internal sealed class RequestDispatcher(SimWorld world)
             // Checkers compare replies with the log.
             ServerReply inLog = WithLogIndex(request.Request, reply);
             ReplyObservation observation = new(server.Number, request.Request, inLog) { AskedAt = request.AskedAt };
-            foreach (Listeners.Handler<ReplyObservation> check in world.Checkers.ListenersTo(server).Replied)
-            {
-                check(observation);
-            }
+            world.ListenersTo(server.Number).Replied?.Invoke(observation);
         }
 
         public void Raised(in ServerEvent serverEvent)
@@ -164,17 +159,17 @@ internal sealed class RequestDispatcher(SimWorld world)
         {
             if (request is ProposeRequest && reply is CommandReply done)
             {
-                LogIndex index = world.Checkers.Order.ToLogIndex(done.Index);
+                LogIndex index = world.Restores.ToLogIndex(done.Index);
                 return index == done.Index ? done : done with { Index = index };
             }
 
             if (reply is QueryReply read)
             {
-                LogIndex index = world.Checkers.Order.ToLogIndex(read.Index);
+                LogIndex index = world.Restores.ToLogIndex(read.Index);
                 return index == read.Index ? read : read with { Index = index };
             }
 
-            return reply is SessionReply opened ? new SessionReply(world.Checkers.Order.OpeningOf(opened.Session)) : reply;
+            return reply is SessionReply opened ? new SessionReply(world.Restores.OpeningOf(opened.Session)) : reply;
         }
 
         private void HandleEvent(in ServerEvent serverEvent)
@@ -182,17 +177,12 @@ internal sealed class RequestDispatcher(SimWorld world)
             world.Tracer.Mix(OutputDigest.Of(serverEvent));
             world.History.Add(server.Number, serverEvent);
             world.Record?.RecordServerEvent(server.Number, serverEvent);
-            world.Runner.Backend?.Recorder?.OnEvent(serverEvent);
             if (world.Trace is not null)
             {
                 world.Tracer.Log(server, $"{serverEvent.Kind}: {serverEvent.Text}");
             }
 
-            foreach (IChecker checker in world.Checkers.ListenersTo(server).All)
-            {
-                checker.Raised(server.Number, serverEvent);
-            }
-
+            world.ListenersTo(server.Number).Raised?.Invoke(server.Number, serverEvent);
             if (serverEvent.Kind == ServerEventKind.Fatal)
             {
                 server.FatalError = serverEvent.Text;

@@ -4,7 +4,7 @@ namespace RaftSim.Simulation;
 /// A client that uses one session after another. It proposes commands, cancels some of them, and occasionally renews or closes
 /// its session, or lets it expire. All of this depends only on the draws.
 /// </summary>
-internal sealed class SessionClient(SimWorld world)
+internal sealed class SessionClient(World world)
 {
     // The sub-stream of a step's draw for a new session.
     private const int SessionPart = 0;

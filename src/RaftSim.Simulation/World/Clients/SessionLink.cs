@@ -6,7 +6,7 @@ namespace RaftSim.Simulation;
 /// Simulates the gRPC connection of a session or a keyed call. It loses replies, breaks while a request is in flight, delivers
 /// requests after the client has stopped waiting, and reaches servers that do not know the client's token yet.
 /// </summary>
-internal sealed class SessionLink(SimWorld world, Draw draws)
+internal sealed class SessionLink(World world, Draw draws)
 {
     private static readonly ErrorReply _broken = new(ServerErrorKind.OutcomeUnknown, "the connection broke");
     private static readonly ErrorReply _denied =
@@ -48,7 +48,7 @@ internal sealed class SessionLink(SimWorld world, Draw draws)
     // After the faults, the checks need a cluster without client traffic.
     private void Deliver(int server, ServerRequest request)
     {
-        if (world.Runner.Driver.IsRunning)
+        if (world.Clients.IsWorkloadRunning)
         {
             world.Calls.CallAsClient(server, request);
         }

@@ -6,7 +6,7 @@ namespace RaftSim.Simulation;
 /// Simulates HTTP API clients that issue the same read. <see cref="ReadRounds{TServer, TRound}"/> coalesces their requests, and
 /// some of them cancel. All servers share one instance, as in a single process, so that reads of different servers interact, too.
 /// </summary>
-internal sealed class SharedReaders(SimWorld world, ServerRequest query)
+internal sealed class SharedReaders(World world, ServerRequest query)
 {
     // The sub-stream of a round's draw for the next round.
     private const int NextRoundPart = 0;

@@ -16,8 +16,8 @@ internal sealed class SimClients(Timeline timeline)
     /// <summary>The current time for all clients. Their clocks do not drift.</summary>
     public MonoTime Now => new(timeline.Now - SuspendedTime.Nanos);
 
-    /// <summary>Whether a session was used that could have expired.</summary>
-    public bool HasUsedSession { get; set; }
+    /// <summary>Whether a workload runs. Otherwise its clients retry nothing.</summary>
+    public bool IsWorkloadRunning { get; set; }
 
     /// <summary>Runs client code. It includes production classes, so an exception is a violation.</summary>
     public static void Guard(Action action)

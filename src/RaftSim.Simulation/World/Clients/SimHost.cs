@@ -14,7 +14,7 @@ internal sealed class SimHost
     private static readonly Duration _poolDelay = Duration.Microseconds(60);
     private static readonly Duration _starvedPoolDelay = Duration.Milliseconds(4);
 
-    private readonly SimWorld _world;
+    private readonly World _world;
     private readonly SimServer _server;
     private readonly Draw _draw;
     private readonly InputQueue _inputs = new();
@@ -26,7 +26,7 @@ internal sealed class SimHost
     private bool _areQueriesScheduled;
     private bool _isClosed;
 
-    public SimHost(SimWorld world, SimServer server)
+    public SimHost(World world, SimServer server)
     {
         _world = world;
         _server = server;

@@ -6,7 +6,7 @@ namespace RaftSim.Simulation;
 /// <summary>Sends the requests of <see cref="SimOperatorExtensions"/>, and runs the world until their replies arrive.</summary>
 /// <param name="world">The world.</param>
 /// <param name="via">The server that gets every request; <see langword="null"/> to follow the leader.</param>
-internal sealed class SimOperatorClient(SimWorld world, int? via)
+internal sealed class SimOperatorClient(World world, int? via)
 {
     private const int RetryElectionTimeouts = 15;
 

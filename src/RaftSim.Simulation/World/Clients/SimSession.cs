@@ -12,16 +12,15 @@ internal sealed class SimSession
     // The sub-stream of the session's draw for its connection.
     private const int LinkPart = 0;
 
-    private readonly SimWorld _world;
+    private readonly World _world;
     private readonly int _firstServer;
     private readonly int _window;
     private readonly bool _keepsAlive;
     private readonly SessionCalls _session;
     private readonly SessionLink _link;
-    private readonly SessionExpiry _lifetimeCheck;
     private readonly List<Call> _calls = [];
 
-    public SimSession(SimWorld world, Draw draw, int firstServer)
+    public SimSession(World world, Draw draw, int firstServer)
     {
         _world = world;
         _firstServer = firstServer;
@@ -34,8 +33,11 @@ internal sealed class SimSession
         int servers = world.ServerCount;
         _session = new SessionCalls(() => servers, lifetime, Duration.Milliseconds(retryFor), _window);
         _link = new SessionLink(world, draw.At(LinkPart));
-        _lifetimeCheck = new SessionExpiry(lifetime, world.Options.DriftPpmMax);
+        Lifetime = lifetime;
     }
+
+    /// <summary>How long the session may be idle.</summary>
+    public Duration Lifetime { get; }
 
     /// <summary>Whether a server has opened the session.</summary>
     public bool IsOpen => _session.Id > LogIndex.Zero;
@@ -52,7 +54,7 @@ internal sealed class SimSession
     // Retry timeouts. The first two backoffs add up to exactly 60 ms.
     private static ReadOnlySpan<int> RetryMilliseconds => [0, 60, 2_000, 60_000, 60_000, 60_000];
 
-    private MonoTime Now => _world.Clients.Now;
+    public MonoTime Now => _world.Clients.Now;
 
     /// <summary>Begins to open the session.</summary>
     public void Open() => Attempt(Begin(_session.Open(Now)));
@@ -126,8 +128,7 @@ internal sealed class SimSession
     private void HandleReply(Call call, ServerReply reply, MonoTime sentAt)
     {
         ServerReply? final = _session.HandleReply(call.State, reply, Now);
-        _lifetimeCheck.CheckReply(reply, sentAt, Now);
-        _world.Clients.HasUsedSession |= reply is CommandReply or DoneReply;
+        _world.Listeners.SessionReplied?.Invoke(this, reply, sentAt);
         if (final is null)
         {
             After(call.State.Backoff, call, () => Attempt(call));
@@ -192,7 +193,7 @@ internal sealed class SimSession
     // A session that is being closed has no client that could end it when the workload ends.
     private void After(Duration delay, Call call, Action action) => _world.Clients.After(delay, () =>
     {
-        if (!call.IsEnded && _world.Runner.Driver.IsRunning)
+        if (!call.IsEnded && _world.Clients.IsWorkloadRunning)
         {
             action();
         }

@@ -4,12 +4,12 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation;
 
 /// <summary>Generates the commands and queries of a user-supplied workload, and runs its custom clients.</summary>
-internal sealed class UserCommands(SimWorld world)
+internal sealed class UserCommands(World world)
 {
     private const int CommandAttemptsMax = 1_000;
     private const int CommandsPerFatal = 100;
     private const int SampleQueriesMax = 64;
-    private const int ExtraCommands = 64;
+    private const int ExtraCommandsMax = 64;
 
     // The first seeds from which the comparison of replicas generates its queries and its extra commands.
     private const ulong FirstQuerySeed = 1UL << 32;
@@ -21,17 +21,17 @@ internal sealed class UserCommands(SimWorld world)
     /// <summary>Whether the commands are the user's, from a workload or a script.</summary>
     public bool AreUserSupplied => HasCustomCommands || world.Options.SampleQueries is not null;
 
-    /// <summary>Creates the custom clients of <see cref="Workload.Caller"/>; null if there are none.</summary>
-    public Func<ISimCaller>? ClientFactory => CustomWorkload?.Caller;
-
     /// <summary>Returns the current workload's command for a number; null unless the user supplies them.</summary>
     public Func<ulong, byte[]>? CommandSource =>
         CustomWorkload is { Command: { } command } ? number => Make(command, "command", number) : null;
 
-    // WithWorkload may set only the request rate, and leave the payloads to the options.
-    private Workload? CustomWorkload => IfCustom(world.Runner.Workload) ?? IfCustom(world.Options.Workload);
+    /// <summary>The workload with the user's commands. The current one may set only the request rate.</summary>
+    public Workload? CustomWorkload => IfCustom(world.Workload) ?? IfCustom(world.Options.Workload);
 
     private static Workload? IfCustom(Workload? workload) => workload is { Command: not null } ? workload : null;
+
+    /// <summary>Returns a violation that blames the workload, and no server.</summary>
+    public static ViolationException WorkloadError(string reason) => new("workload", reason);
 
     /// <summary>Runs custom client code. If it throws, the run fails, but no server is blamed.</summary>
     public void RunClientCode(Action act) => world.RunChecked(() =>
@@ -67,7 +67,7 @@ internal sealed class UserCommands(SimWorld world)
         for (int attempt = 1; ; attempt++)
         {
             byte[] command = source(number);
-            if (KnownCommands.RejectionReason(world.Versions.Validator, command) is not { } rejection)
+            if (CommandValidation.RejectionReason(world.Versions.Validator, command) is not { } rejection)
             {
                 return command;
             }
@@ -92,22 +92,9 @@ internal sealed class UserCommands(SimWorld world)
             ?? Enumerable.Range(0, SampleQueriesMax).Select(i => MakeQuery(FirstQuerySeed + (ulong)i)).OfType<byte[]>(),
     ];
 
-    /// <summary>Compares the running servers with reference replicas, after the faults.</summary>
-    public void CompareReplicas()
-    {
-        ServerReplica[] servers = [.. world.Servers.Select(static server => server.Apply?.AsReplica()).OfType<ServerReplica>()];
-        byte[][] queries = SampleQueries();
-        ResultDeterminism results = world.Checkers.Results!;
-        IEnumerable<int> extra = Enumerable.Range(0, HasCustomCommands ? ExtraCommands : 0);
-        results.RunFinalCheck(servers, queries, extra.Select(i => MakeCommand(FirstCommandSeed + (ulong)i)));
-        bool expectsResults = HasCustomCommands && queries.Length > 0 && results.Log.Count > 0;
-        if (expectsResults && Array.Find(servers, server => server.Applied >= results.Last) is { } current
-            && Array.TrueForAll(queries, query => current.Query(query).Result is null))
-        {
-            throw WorkloadError(
-                $"none of {queries.Length} queries succeeds; {ByteFormatter.Of(queries[0])}: {current.Query(queries[0]).Error}");
-        }
-    }
+    /// <summary>Returns the commands that only the reference replicas apply, after the log.</summary>
+    public IEnumerable<byte[]> ExtraCommands() =>
+        Enumerable.Range(0, HasCustomCommands ? ExtraCommandsMax : 0).Select(i => MakeCommand(FirstCommandSeed + (ulong)i));
 
     public ServerRequest Translate(int server, ServerRequest request, bool mayBeMalformed)
     {
@@ -171,6 +158,4 @@ internal sealed class UserCommands(SimWorld world)
                 $"a {kind} must depend only on its random source, but the same random numbers gave {ByteFormatter.Of(first)} "
                 + $"and then {ByteFormatter.Of(second)}");
     }
-
-    private static ViolationException WorkloadError(string reason) => new("workload", reason);
 }

@@ -3,7 +3,7 @@ using RaftSim.Server;
 namespace RaftSim.Simulation;
 
 /// <summary>A client that watches the state machine's events, and switches between servers.</summary>
-internal sealed class WatchClient(SimWorld world)
+internal sealed class WatchClient(World world)
 {
     private const int AheadMax = 4;
     private const int BehindMax = 200;

@@ -1,20 +1,15 @@
-using RaftSim.Simulation.Recovery;
-
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Records what was committed at each index, and the term of the first server that reported it. The commits of all
-/// other servers are compared with this record: a committed entry never changes (dissertation §3.6).
+/// Records what was committed at each index, and the term of the first server that reported it. The world needs this
+/// record to know the entries that a snapshot covers.
 /// </summary>
-internal sealed class CommitHistory : IChecker
+internal sealed class CommitHistory
 {
+    /// <summary>The invariant that the record stands for.</summary>
+    public const string InvariantName = "committed-never-changes";
+
     private readonly PagedList<Commit> _commits = new();
-
-    /// <inheritdoc/>
-    public string Name => "committed-never-changes";
-
-    /// <inheritdoc/>
-    public bool? HasJudged { get; private set; } = false;
 
     /// <summary>The highest index that was ever committed.</summary>
     public LogIndex Last => new((ulong)_commits.Count);
@@ -34,50 +29,19 @@ internal sealed class CommitHistory : IChecker
     /// <summary>Returns a term by which the entry was committed: the term of the first server that knew it.</summary>
     public Term CommittedIn(LogIndex index) => index == LogIndex.Zero ? Term.Zero : At(index).CommitTerm;
 
-    /// <inheritdoc/>
-    public void Observe(in ServerObservation observation)
+    /// <summary>Adds what a server has newly committed, unless its log contradicts the record.</summary>
+    public void Record(in ServerObservation observation)
     {
-        if (Returned?.Number == observation.Server)
-        {
-            return;
-        }
-
-        LogIndex before = observation.Before.Commit;
+        ReplicaLog log = observation.Log;
         LogIndex commit = observation.Now.Commit;
-        if (observation.ChangedFrom <= before)
-        {
-            throw new ViolationException(Name, $"server {observation.Server} changed its log from index "
-                + $"{observation.ChangedFrom} on, but knew that everything up to {before} was committed");
-        }
-
-        if (commit == before)
+        if (commit <= Last || commit > log.LastIndex || Returned?.Number == observation.Server || log.HashAt(Last) != HashAt(Last))
         {
             return;
-        }
-
-        if (commit < before)
-        {
-            throw new ViolationException(
-                Name, $"the commit index of server {observation.Server} fell from {before} to {commit}");
-        }
-
-        if (commit > observation.Log.LastIndex)
-        {
-            throw new ViolationException(Name, $"server {observation.Server} says that index {commit} is committed, "
-                + $"but its log ends at {observation.Log.LastIndex}");
-        }
-
-        LogIndex known = LogIndex.Min(commit, Last);
-        HasJudged |= known > before;
-        if (observation.Log.HashAt(known) != HashAt(known))
-        {
-            throw new ViolationException(Name, $"server {observation.Server} says that its log is committed up to {commit}, "
-                + $"but it differs from what was committed before: {FirstDifference(observation.Log, known)}");
         }
 
         for (LogIndex index = Last.Next; index <= commit; index = index.Next)
         {
-            _commits.Add(new Commit(observation.Log.EntryAt(index), observation.Log.HashAt(index), observation.Now.Term));
+            _commits.Add(new Commit(log.EntryAt(index), log.HashAt(index), observation.Now.Term));
         }
     }
 
@@ -90,7 +54,7 @@ internal sealed class CommitHistory : IChecker
     {
         if (!Contains(last))
         {
-            throw new ViolationException(Name,
+            throw new ViolationException(InvariantName,
                 $"server {server} has a snapshot up to index {last.Index} of term {last.Term}, but no such entry was committed");
         }
     }

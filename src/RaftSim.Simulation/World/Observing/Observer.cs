@@ -1,83 +1,38 @@
 using System.Runtime.CompilerServices;
-using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 
-/// <summary>Notifies the checkers of what each step has changed.</summary>
-internal sealed class Observer(SimWorld world)
+/// <summary>Publishes the messages of servers, and what each step has changed in their Raft status and log.</summary>
+internal sealed class Observer(World world)
 {
-    /// <summary>Whether two servers were at the same index when their states were compared.</summary>
-    public bool HasComparedStates { get; private set; }
-
     public PrefixHashCache PrefixHashes { get; } = new();
-
-    public void Observe(SimServer server, in AppliedEntry entry, ReadOnlyMemory<byte> result)
-    {
-        AppliedObservation observation = new(server.Number, server.Incarnation, entry, result);
-        foreach (Listeners.Handler<AppliedObservation> check in world.Checkers.ListenersTo(server).Applied)
-        {
-            check(observation);
-        }
-    }
-
-    public void Observe(SimServer server, ReadOnlyMemory<byte> query, LogIndex applied, ReadOnlyMemory<byte> result)
-    {
-        QueryObservation observation = new(server.Number, query, applied, result);
-        foreach (Listeners.Handler<QueryObservation> check in world.Checkers.ListenersTo(server).Queried)
-        {
-            check(observation);
-        }
-    }
-
-    public void Observe(SimServer server, LogIndex restored)
-    {
-        foreach (IChecker checker in world.Checkers.ListenersTo(server).All)
-        {
-            checker.Restored(server.Number, server.Incarnation, restored);
-        }
-    }
 
     public void ObserveAttempt(int from, in Envelope envelope)
     {
-        world.Tracer.RecordSent(from, envelope);
-        if (envelope.Message.Kind == ServerMessageKind.ForwardReply && !world.IsClone(from))
+        if (world.Options.HashesContents)
         {
-            world.Checkers.Replies?.OnReplyAttempt(from, (ForwardedReply)envelope.Message.Body!);
+            world.Tracer.RecordSent(from, envelope);
+        }
+
+        if (!world.IsClone(from))
+        {
+            world.Listeners.SendAttempted?.Invoke(from, envelope);
         }
     }
 
-    public void Observe(int from, in Envelope envelope)
-    {
-        foreach (Listeners.MessageHandler check in world.Checkers.ListenersTo(world.At(from)).Sent)
-        {
-            check(from, envelope);
-        }
-
-        world.Runner.Injector?.Sent(from, envelope);
-    }
+    public void Observe(int from, in Envelope envelope) => world.ListenersTo(from).Sent?.Invoke(from, envelope);
 
     public void ObserveInputs(SimServer server, ReadOnlySpan<ServerInput> inputs)
     {
         foreach (ref readonly ServerInput input in inputs)
         {
-            world.Checkers.Replies?.OnInput(server, input);
-            if (input.Kind != ServerInputKind.Received)
+            world.Listeners.InputTaken?.Invoke(server, input);
+            if (input.Kind == ServerInputKind.Received)
             {
-                continue;
-            }
-
-            ref readonly Envelope envelope = ref input.Envelope;
-            foreach (Listeners.MessageHandler check in world.Checkers.ListenersTo(server).Received)
-            {
-                check(server.Number, envelope);
-            }
-
-            if (world.Has(Profile.Checked) && server.Node is { IsStarted: true } node)
-            {
-                world.Checkers.Contacts.Deliver(server.Number, node, envelope, world.Clones.IsCloneAt(envelope.FromAddress));
+                world.ListenersTo(server.Number).Received?.Invoke(server.Number, input.Envelope);
             }
         }
     }
@@ -95,24 +50,7 @@ internal sealed class Observer(SimWorld world)
         return true;
     }
 
-    // Records a server's actual stats at the time it reports them, regardless of the reported values.
-    public void RecordStats(SimServer server)
-    {
-        RaftStatus status = server.Node!.Raft!.Status;
-        Duration contact =
-            status.LeaderContact is { } lastContact ? server.TimeAt(world.Timeline.Now) - lastContact : new Duration(-1);
-        if (status.Role == RaftRole.Leader)
-        {
-            contact = Duration.Zero;
-        }
-
-        world.Checkers.Health!.RecordStats(
-            status.Self,
-            new ServerStats(contact, status.LastTerm, status.LastIndex),
-            world.IsClone(server.Number) ? server.Options.Address : default);
-    }
-
-    /// <inheritdoc cref="SimWorld.RequireLogs"/>
+    /// <summary>Compares the whole log of every server that is up with what was observed of it, and publishes it.</summary>
     public void RequireLogs() => world.RunChecked(() =>
     {
         foreach (SimServer server in world.Servers)
@@ -123,13 +61,10 @@ internal sealed class Observer(SimWorld world)
             }
 
             Audit(server);
-            foreach (IChecker checker in world.Checkers.All)
-            {
-                checker.Ended(server.Number, server.Status, server.Log);
-            }
+            world.Listeners.OfServers.Ended?.Invoke(server.Number, server.Status, server.Log);
         }
 
-        RequireSameState();
+        world.Listeners.RunEnded?.Invoke();
     });
 
     // Not inlined, because its large locals would then be cleared in every step.
@@ -145,7 +80,7 @@ internal sealed class Observer(SimWorld world)
             && before.LogStart == now.LogStart;
         LogIndex changedFrom = isLogUnchanged
             ? now.LastIndex.Next
-            : server.Log.SyncFrom(raft, now, world.Checkers.History.HistoryBefore(server.Number, now.LogStart));
+            : server.Log.SyncFrom(raft, now, world.Commits.HistoryBefore(server.Number, now.LogStart));
         if (!server.IsObserved && server.PendingLoss == PendingDiskLoss.BitRot && server.BitRotIncarnation < server.Incarnation)
         {
             // The server has read the whole disk and found nothing wrong.
@@ -164,20 +99,15 @@ internal sealed class Observer(SimWorld world)
         }
 
         world.Tracer.LogChange(server, observation);
-        foreach (Listeners.Handler<ServerObservation> check in world.Checkers.ListenersTo(server).Observe)
-        {
-            check(observation);
-        }
-
         if (!observation.Now.TransferTarget.IsNone)
         {
             server.TransferTerm = observation.Now.Term;
         }
 
+        world.Commits.Record(observation);
+        world.ListenersTo(server.Number).Observe?.Invoke(observation);
         if (!world.IsClone(server.Number))
         {
-            world.Runner.UnderFaults?.Observe(observation);
-            world.Runner.Injector?.Observe(observation);
             world.Clones.StopConfiguredClones(observation);
         }
     }
@@ -207,37 +137,6 @@ internal sealed class Observer(SimWorld world)
         {
             throw new ViolationException(
                 "log-matching", $"server {server.Number} changed index {mismatch} in the middle of its log");
-        }
-    }
-
-    // Servers that have emitted the same committed entries have the same built-in state, from the log or from a snapshot: it is
-    // applied in the same step, ahead of the user's state machine.
-    private void RequireSameState()
-    {
-        SortedDictionary<LogIndex, (int Server, string State)> states = [];
-        foreach (SimServer server in world.Servers)
-        {
-            if (server.Node is not { IsStarted: true } node || !server.IsObserved)
-            {
-                continue;
-            }
-
-            LogIndex emitted = node.Raft!.Status.HandedOut;
-            string state = $"{node.State.Autopilot} of {node.State.CreateIndex} and {node.State.ModifyIndex} at "
-                + $"{node.State.SessionTime}";
-            if (states.TryAdd(emitted, (server.Number, state)))
-            {
-                continue;
-            }
-
-            HasComparedStates = true;
-            if (string.Equals(states[emitted].State, state, StringComparison.Ordinal))
-            {
-                continue;
-            }
-
-            throw new ViolationException("same-state", $"servers {states[emitted].Server} and {server.Number} know "
-                + $"everything up to {emitted} to be committed, but have {states[emitted].State}, and {state}");
         }
     }
 }

@@ -13,7 +13,23 @@ internal sealed class SharedStatus(in RaftStatus status)
     public static SharedStatus Default { get; } = new(default);
 
     /// <summary>The status of a server before its first observation.</summary>
-    public static SharedStatus Unknown { get; } = new(SimWorld.UnknownStatus);
+    public static SharedStatus Unknown { get; } = new(new RaftStatus
+    {
+        Self = default,
+        Role = RaftRole.Follower,
+        Term = Term.Zero,
+        Vote = default,
+        Leader = default,
+        LastIndex = LogIndex.Zero,
+        LastTerm = Term.Zero,
+        DurableIndex = LogIndex.Zero,
+        Commit = LogIndex.Zero,
+        Applied = LogIndex.Zero,
+        HasCommittedThisTerm = false,
+        Configuration = Configuration.Empty,
+        ConfigurationIndex = LogIndex.Zero,
+        LeaderContact = null,
+    });
 
     public ref readonly RaftStatus Value => ref _status;
 }

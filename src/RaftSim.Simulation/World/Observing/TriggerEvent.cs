@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Faults;
+namespace RaftSim.Simulation;
 
 /// <summary>
 /// The events that an event-triggered fault can wait for. The first eleven keep their numbers, so that they are drawn as they

@@ -50,7 +50,7 @@ internal sealed class RecordedMessage
 }
 
 /// <summary>All messages of a run, from when they are sent to when they arrive or are lost.</summary>
-internal sealed class RecordedMessages(RunRecord record)
+internal sealed class RecordedMessages(RunRecord record) : IMessageRecorder
 {
     private static readonly int _raftKinds = Enum.GetValues<RaftMessageKind>().Length;
 
@@ -66,7 +66,7 @@ internal sealed class RecordedMessages(RunRecord record)
         ? (int)envelope.Message.Raft.Kind
         : _raftKinds + (int)envelope.Message.Kind - 1;
 
-    /// <summary>Records that a message or a duplicate is in flight. It holds the slot until its delivery.</summary>
+    /// <inheritdoc/>
     public void RecordSend(int slot, int from, int to, in Envelope envelope)
     {
         if (slot >= _inFlight.Length)
@@ -77,10 +77,7 @@ internal sealed class RecordedMessages(RunRecord record)
         _inFlight[slot] = Add(from, to, envelope, MessageOutcome.InFlight);
     }
 
-    /// <summary>
-    /// Starts the delivery of a message, which may still be lost. Every outcome recorded until <see cref="EndDelivery"/> applies
-    /// to this message.
-    /// </summary>
+    /// <inheritdoc/>
     public void BeginDelivery(int slot)
     {
         _isDelivering = true;
@@ -92,7 +89,7 @@ internal sealed class RecordedMessages(RunRecord record)
         }
     }
 
-    /// <summary>Ends the delivery, and records whether the message was received.</summary>
+    /// <inheritdoc/>
     public void EndDelivery(bool isReceived)
     {
         if (_delivering is not null)

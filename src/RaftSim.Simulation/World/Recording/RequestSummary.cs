@@ -3,7 +3,7 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Recording;
 
 /// <summary>The outcome of a request. The page's scripts depend on the values.</summary>
-internal enum RequestOutcome : byte
+internal enum RecordedOutcome : byte
 {
     /// <summary>No reply yet.</summary>
     Pending = 0,
@@ -28,13 +28,13 @@ internal enum RequestOutcome : byte
 internal static class RequestSummary
 {
     /// <summary>Returns the outcome of a request.</summary>
-    public static RequestOutcome OutcomeOf(SimRequest request) => request.Reply switch
+    public static RecordedOutcome OutcomeOf(SimRequest request) => request.Reply switch
     {
-        null => request.IsLost ? RequestOutcome.Lost : RequestOutcome.Pending,
-        CommandReply => RequestOutcome.Acknowledged,
-        ErrorReply { Kind: ServerErrorKind.OutcomeUnknown or ServerErrorKind.SessionGone } => RequestOutcome.Unknown,
-        ErrorReply => RequestOutcome.Rejected,
-        _ => RequestOutcome.Replied,
+        null => request.IsLost ? RecordedOutcome.Lost : RecordedOutcome.Pending,
+        CommandReply => RecordedOutcome.Acknowledged,
+        ErrorReply { Kind: ServerErrorKind.OutcomeUnknown or ServerErrorKind.SessionGone } => RecordedOutcome.Unknown,
+        ErrorReply => RecordedOutcome.Rejected,
+        _ => RecordedOutcome.Replied,
     };
 
     /// <summary>Returns a short summary of a reply.</summary>

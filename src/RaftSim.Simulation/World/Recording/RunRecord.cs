@@ -25,7 +25,7 @@ public sealed class RunRecord
     private const int DropDivisor = 8;
 
     private readonly long _bytesMax;
-    private SimWorld? _world;
+    private World? _world;
     private long _bytes;
 
     /// <summary>Creates an empty record.</summary>
@@ -79,7 +79,7 @@ public sealed class RunRecord
     /// <summary>The names that the page shows for the servers, by number; empty for the simulator's own.</summary>
     internal IReadOnlyList<string> Names { get; private set; } = [];
 
-    internal SimWorld World =>
+    internal World World =>
         _world ?? throw new InvalidOperationException("the record has no world: set SimWorld.Record first");
 
     internal long Now => World.Timeline.Now;
@@ -104,7 +104,7 @@ public sealed class RunRecord
     }
 
     /// <summary>Assigns the record to a world.</summary>
-    internal void Begin(SimWorld world)
+    internal void Begin(World world)
     {
         if (_world is not null && _world != world)
         {

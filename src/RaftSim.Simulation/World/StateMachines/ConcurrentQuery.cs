@@ -1,5 +1,4 @@
 using RaftSim.Server;
-using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 
@@ -14,17 +13,4 @@ internal sealed record ConcurrentQuery(
 {
     /// <summary>The average time that such a query takes: long enough for a few commands.</summary>
     public static Duration MeanDuration => Duration.Milliseconds(150);
-
-    /// <summary>Computes the result, and checks that it reflects the state at the start of the query.</summary>
-    public ServerInput Finish(int server, LogIndex applied)
-    {
-        QueryResult result = Continuation();
-        return ResultDeterminism.Same(result, Expected)
-            ? ServerInput.Queried(Number, result)
-            : throw new ViolationException(
-                ResultDeterminism.Name, $"server {server} began the query {ByteFormatter.Of(Query.Span)} after "
-                + $"index {StartIndex}, where the result is {ResultDeterminism.Format(Expected)}, but finished it after index "
-                + $"{applied} with "
-                + $"{ResultDeterminism.Format(result)}; the function that BeginQuery returns must not see later changes");
-    }
 }

@@ -1,5 +1,5 @@
 using RaftSim.Server;
-using RaftSim.Simulation.Folders;
+using RaftSim.Simulation.Directories;
 
 namespace RaftSim.Simulation;
 

@@ -13,20 +13,16 @@ internal sealed class SimJobs
     private const int CommandsPerRun = 40;
 
     private static readonly Duration _interval = Duration.Milliseconds(200);
-    private static readonly Duration _timeout = Duration.Seconds(30);
-    private static readonly Duration _lowLatencyMax = Duration.Milliseconds(3);
 
-    private readonly SimWorld _world;
+    private readonly World _world;
     private readonly Func<ulong, byte[]> _command;
-    private readonly LeaderJobs _checker;
     private readonly JobRun?[] _runs;
     private bool _areCommandsStopped;
 
-    public SimJobs(SimWorld world, Func<ulong, byte[]> command, LeaderJobs checker)
+    public SimJobs(World world, Func<ulong, byte[]> command)
     {
         _world = world;
         _command = command;
-        _checker = checker;
         _runs = new JobRun?[world.ServerCount];
         ScheduleNext();
     }
@@ -62,14 +58,14 @@ internal sealed class SimJobs
         }
     }
 
-    /// <summary>Reports the state of a server's job to the checker, after a step of that server.</summary>
+    /// <summary>Publishes the state of a server's job, after a step of that server.</summary>
     public void Stepped(SimServer server)
     {
         if (!_world.IsClone(server.Number) && FencingTokenOf(server.Number) is { } token)
         {
-            _checker.CheckRunning(new JobObservation(server.Number, token, server.Status)
+            _world.Listeners.JobStepped?.Invoke(new JobObservation(server.Number, token, server.Status)
             {
-                Entry = _world.Checkers.Order.ToLogIndex(new LogIndex(token)),
+                Entry = _world.Restores.ToLogIndex(new LogIndex(token)),
                 Applied = server.Apply!.LastApplied,
                 IsStopping = server.IsStopping,
                 Remaining = _runs[server.Number]!.ExpiresAt - server.TimeAt(_world.Timeline.Now),
@@ -78,29 +74,8 @@ internal sealed class SimJobs
         }
     }
 
-    /// <summary>
-    /// After the faults, runs the world until the leader runs the job. Its leadership session must then be extended.
-    /// </summary>
-    public void RequireRunning()
-    {
-        if (!_world.RunUntil(() => _world.Leader is int leader && FencingTokenOf(leader) is not null, _timeout))
-        {
-            _world.Fail(_checker.Name, $"no leader runs its job after {_timeout} without faults");
-        }
-
-        // On a slow network, a leadership confirmation may arrive too late without any fault.
-        SimServer server = _world.At(_world.Leader!.Value);
-        JobRun run = _runs[server.Number]!;
-        Term term = server.Status.Term;
-        bool isFastNetwork = _world.Options.Network.DelayMean <= _lowLatencyMax;
-        bool hasEnded = isFastNetwork && _world.RunUntil(() => !run.IsActive, server.Options.ElectionTimeout * 2);
-        if (hasEnded && server.Status.Term == term && server.TimeAt(_world.Timeline.Now) >= run.ExpiresAt)
-        {
-            _world.Fail(_checker.Name, $"the leadership session of server {server.Number} has expired without any fault");
-        }
-    }
-
-    private JobRun? RunOf(int server) =>
+    /// <summary>Returns the latest run of the job in the current process of a server.</summary>
+    public JobRun? RunOf(int server) =>
         _runs[server] is { } run && _world.IsUp(server) && run.Incarnation == _world.At(server).Incarnation ? run : null;
 
     private void Act(int server, JobRun run)
@@ -114,7 +89,7 @@ internal sealed class SimJobs
         run.IsActive = run.Commands < CommandsPerRun;
         if (CommandFor(token) is { Length: > 0 } command)
         {
-            Action<int, byte[]> send = Send ?? ((through, payload) => _world.Propose(through, payload));
+            Action<int, byte[]> send = Send ?? ((through, payload) => _world.Calls.Propose(through, payload));
             send(server, command);
         }
     }
@@ -133,7 +108,8 @@ internal sealed class SimJobs
 
     private void ScheduleNext() => _world.Timeline.Schedule(_world.Timeline.Now + _interval.Nanos, SimEventKind.Job, 0, 0);
 
-    private sealed class JobRun(int incarnation) : ILeadershipSessionHolder
+    /// <summary>One run of the job, from the request for a leadership session to its end.</summary>
+    public sealed class JobRun(int incarnation) : ILeadershipSessionHolder
     {
         public int Incarnation { get; } = incarnation;
 

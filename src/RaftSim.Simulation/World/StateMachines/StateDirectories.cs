@@ -1,10 +1,10 @@
 using RaftSim.Server;
-using RaftSim.Simulation.Folders;
+using RaftSim.Simulation.Directories;
 
 namespace RaftSim.Simulation;
 
 /// <summary>Manages the directories of on-disk state machines, and simulates the effect of a crash on them.</summary>
-internal sealed class StateDirectories(SimWorld world)
+internal sealed class StateDirectories(World world)
 {
     public TempDirectories Scratch { get; } = new();
 
@@ -61,7 +61,7 @@ internal sealed class StateDirectories(SimWorld world)
             isCrashPending && directory.TryInterrupt(DirectoryDraw(server).At(DirectoryKey.Interruption).Stream());
         if (!isInterrupted)
         {
-            world.Checkers.StatesOnDisk?.RecordDurable(server.Number, machine.DurableIndex);
+            world.Listeners.StateWritten?.Invoke(server, machine);
             return completions;
         }
 
@@ -78,14 +78,8 @@ internal sealed class StateDirectories(SimWorld world)
         if (server.Apply is { Machine: IDiskStateMachine } stage)
         {
             server.StateDirectory!.EndProcess(
-                () => EventLoop.Guard(server, stage.Close), DirectoryDraw(server).At(DirectoryKey.End).Stream());
+                () => SimEventLoop.Guard(server, stage.Close), DirectoryDraw(server).At(DirectoryKey.End).Stream());
         }
-    }
-
-    public void WipeStateDirectory(SimServer server)
-    {
-        server.StateDirectory?.Wipe();
-        world.Checkers.StatesOnDisk?.Wiped(server.Number);
     }
 
     public void CloneStateDirectory(SimServer original, SimServer clone) =>

@@ -1,12 +1,14 @@
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
-using RaftSim.Simulation.Ending;
 
 namespace RaftSim.Simulation;
 
 /// <summary>Implements the optional features of a <see cref="TallyMachine"/>, and checks the timing of its wake-ups.</summary>
 internal sealed class TallyServices(TallyFeatures features)
 {
+    /// <summary>The invariant that a state machine is woken when it has asked for that, and only then.</summary>
+    public const string WakeInvariantName = "wakes";
+
     /// <summary>The number of events that fill one watch reply.</summary>
     public const int EventsPerReply = 1_024;
 
@@ -138,6 +140,6 @@ internal sealed class TallyServices(TallyFeatures features)
         }
     }
 
-    private ViolationException WakeViolation(string action, in AppliedEntry entry) => new(WakeUpCheck.Name,
+    private ViolationException WakeViolation(string action, in AppliedEntry entry) => new(WakeInvariantName,
         $"a state machine {action} at index {entry.Index} and the time {entry.ClusterTime}, but its WakeAt is {Alarm}");
 }

@@ -1,10 +1,11 @@
+using RaftSim.Autopilot;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 
 /// <summary>The version that each server runs, and that of its state machine, with their upgrades.</summary>
-internal sealed class Versions(SimWorld world)
+internal sealed class Versions(World world)
 {
     // The state machine of the first server, until that server starts.
     private IStateMachine? _first;
@@ -47,7 +48,7 @@ internal sealed class Versions(SimWorld world)
 
     public ServerRequest WithRequiredVersion(SimServer target, ServerRequest request) =>
         world.Options.UpgradedStateMachine is not null && !target.Code.RunsNew && target.Apply is { } stage
-            ? KnownCommands.WithRequiredVersion(request, stage.Machine, Validator)
+            ? CommandValidation.WithRequiredVersion(request, stage.Machine, Validator)
             : request;
 
     // Handles a server that has stopped because its state machine is too old; returns false for any other cause. In a run, the
@@ -65,14 +66,14 @@ internal sealed class Versions(SimWorld world)
         if (isMember && !server.Code.HasRunNew)
         {
             throw new ViolationException(
-                KnownCommands.Name, $"a version was used before server {server.Number} had it: {reason}");
+                CommandValidation.InvariantName, $"a version was used before server {server.Number} had it: {reason}");
         }
 
         world.Kill(server.Number);
-        if (world.Runner.Injector is not null && world.Options.UpgradedStateMachine is not null)
+        if (world.Processes.Supervisor is { } restart && world.Options.UpgradedStateMachine is not null)
         {
             server.Code.IsNewInstalled = true;
-            world.Runner.Injector.RestartLater(server.Number);
+            restart(server.Number, null);
         }
 
         return true;
@@ -91,7 +92,7 @@ internal sealed class Versions(SimWorld world)
         foreach (SimServer server in world.Servers)
         {
             string version = server.Options.Version;
-            if (ReferenceRules.CompareVersions(version, newest) > 0)
+            if (UpgradeVersion.Compare(UpgradeVersion.Parse(version), UpgradeVersion.Parse(newest)) > 0)
             {
                 newest = version;
             }
@@ -114,11 +115,11 @@ internal sealed class Versions(SimWorld world)
         world.Servers[server].Options = world.Servers[server].Options with { Version = version };
         if (world.IsUp(server))
         {
-            world.Processes.Shutdown(server, () => world.Runner.Injector!.RestartLater(server, down));
+            world.Processes.Shutdown(server, () => world.Processes.Supervisor!(server, down));
         }
         else
         {
-            world.Runner.Injector!.RestartLater(server, down);
+            world.Processes.Supervisor!(server, down);
         }
     }
 

@@ -3,12 +3,12 @@ using RaftSim.Server;
 namespace RaftSim.Simulation;
 
 /// <summary>Selects which of a seed's decisions take effect, and attributes events to them.</summary>
-internal sealed class DecisionFilter(SimWorld world)
+internal sealed class DecisionFilter(World world)
 {
     private SortedSet<Decision>? _selected;
     private int? _cause;
 
-    /// <inheritdoc cref="SimWorld.Decisions"/>
+    /// <summary>Records the decisions that take effect. Default: no log. The run is the same with and without it.</summary>
     public DecisionLog? Decisions { get; set; }
 
     /// <summary>
@@ -27,11 +27,7 @@ internal sealed class DecisionFilter(SimWorld world)
     public int? Cause => _cause;
 
     /// <inheritdoc cref="SimWorld.WithOnly"/>
-    public SimWorld WithOnly(params IEnumerable<Decision> decisions)
-    {
-        _selected = [.. decisions];
-        return world;
-    }
+    public void KeepOnly(IEnumerable<Decision> decisions) => _selected = [.. decisions];
 
     /// <summary>
     /// Begins a decision; returns false if it is left out. What happens next is attributed to it until it ends.

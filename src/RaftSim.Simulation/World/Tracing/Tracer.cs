@@ -5,7 +5,7 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation;
 
 /// <summary>Maintains the text trace, the recording and the trace hash of a run.</summary>
-internal sealed class Tracer(SimWorld world)
+internal sealed class Tracer(World world)
 {
     private readonly OutputDigest _digest = new();
     private TraceHash _trace;
@@ -26,7 +26,7 @@ internal sealed class Tracer(SimWorld world)
             // Only recorded decisions show which fault has which effect.
             if (value is not null)
             {
-                world.Decisions ??= new DecisionLog();
+                world.Filter.Decisions ??= new DecisionLog();
             }
 
             UpdateNetworkHook();
@@ -54,15 +54,16 @@ internal sealed class Tracer(SimWorld world)
             world.History.AddStep(message);
         }
 
-        world.Runner.Backend?.Recorder?.OnLog(raised);
-        Record?.RecordWorldEvent(raised, world.Filter.Cause is int index ? world.Decisions?.Entries[index].Decision : null);
+        world.Listeners.Logged?.Invoke(raised);
+        DecisionLog? decisions = world.Filter.Decisions;
+        Record?.RecordWorldEvent(raised, world.Filter.Cause is int index ? decisions?.Entries[index].Decision : null);
         if (world.Filter.Cause is int cause)
         {
-            world.Decisions?.AddEffect(cause, world.Now, message);
+            decisions?.AddEffect(cause, world.Now, message);
         }
     }
 
-    /// <summary>Reports a fault or its end. One without effect appears only in what-if, which lists all steps.</summary>
+    /// <summary>Reports a fault or its end. One without effect is published, but not traced.</summary>
     public void ReportChange(bool hasEffect, WorldEvent raised)
     {
         if (hasEffect)
@@ -71,7 +72,7 @@ internal sealed class Tracer(SimWorld world)
         }
         else
         {
-            world.Runner.Backend?.Recorder?.OnLog(raised);
+            world.Listeners.Logged?.Invoke(raised);
         }
     }
 
@@ -130,7 +131,7 @@ internal sealed class Tracer(SimWorld world)
     }
 
     /// <summary>Adds the run of another world, which a fault has created, to the hash.</summary>
-    public void Include(SimWorld other) => Mix(unchecked((ulong)other.Tracer.Hash));
+    public void Include(World other) => Mix(unchecked((ulong)other.Tracer.Hash));
 
     /// <summary>Adds a value to the hash.</summary>
     public void Mix(ulong value) => _trace.Add(value);

@@ -4,7 +4,7 @@ using RaftSim.Server;
 namespace RaftSim.Simulation;
 
 /// <summary>Keeps the latest events of the servers, which it lists, and the faults and operations between them.</summary>
-internal sealed class WorldHistory(SimWorld world) : IReadOnlyList<SimServerEvent>
+internal sealed class WorldHistory(Timeline timeline) : IReadOnlyList<SimServerEvent>
 {
     private const int EventsMax = 100_000;
 
@@ -23,7 +23,7 @@ internal sealed class WorldHistory(SimWorld world) : IReadOnlyList<SimServerEven
 
     public void Add(int server, in ServerEvent raised)
     {
-        SimServerEvent added = new() { Time = world.Now, Server = server, Event = raised };
+        SimServerEvent added = new() { Time = new(timeline.Now), Server = server, Event = raised };
         if (_raised < EventsMax)
         {
             _events.Add(added);
@@ -33,7 +33,7 @@ internal sealed class WorldHistory(SimWorld world) : IReadOnlyList<SimServerEven
     }
 
     /// <summary>Adds something that was done to the cluster: a fault, its end, or an operation.</summary>
-    public void AddStep(string text) => _steps.Add((_raised, world.Now, text));
+    public void AddStep(string text) => _steps.Add((_raised, new(timeline.Now), text));
 
     /// <summary>Returns the last steps and events in their order. Each kind has the limit, so events displace no fault.</summary>
     public string DescribeLatest(int limit)

@@ -147,7 +147,7 @@ internal sealed class StopScenarioRun : IAsyncDisposable
         {
             if (_cluster is SimulatedCluster simulated)
             {
-                simulated.World.At(number).ApplyMean = _hungApplyMean;
+                simulated.World.Parts.At(number).ApplyMean = _hungApplyMean;
             }
             else
             {
@@ -194,7 +194,7 @@ internal sealed class StopScenarioRun : IAsyncDisposable
 
     private void AnnounceStop(int number)
     {
-        (_cluster as SimulatedCluster)?.World.Clients.Hosts[number].Post(ServerInput.StopAnnounced());
+        (_cluster as SimulatedCluster)?.World.Parts.Clients.Hosts[number].Post(ServerInput.StopAnnounced());
         (_cluster as RealCluster)?.Nodes.Servers[number].Host!.AnnounceStop();
     }
 

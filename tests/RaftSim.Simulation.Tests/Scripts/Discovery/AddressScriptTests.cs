@@ -104,7 +104,7 @@ public sealed class AddressScriptTests : FormedClusterTests
         for (int i = 0; i < 2; i++)
         {
             Array.ForEach([1, 2], World.Kill);
-            World.Addresses.Move([1, 2], [World.AddressOf(2), World.AddressOf(1)]);
+            World.Parts.Addresses.Move([1, 2], [World.AddressOf(2), World.AddressOf(1)]);
             StartAll([1, 2], Members);
             Array.ForEach([1, 2], server => AwaitMove(Leader, server, Cluster.FailureTimeout + (Cluster.Interval * 2)));
         }
@@ -170,7 +170,7 @@ public sealed class AddressScriptTests : FormedClusterTests
     private void MoveAll(int[] servers)
     {
         Array.ForEach(servers, World.Kill);
-        World.Addresses.Move(servers, [.. servers.Select(_ => World.Addresses.NewAddress())]);
+        World.Parts.Addresses.Move(servers, [.. servers.Select(_ => World.Parts.Addresses.NewAddress())]);
     }
 
     private void StartAll(int[] servers, int[]? listed = null) =>

@@ -53,7 +53,7 @@ public sealed class AdmissionScriptTests : FormedClusterTests
     [Fact]
     public void An_admitted_foreign_server_fails_the_world()
     {
-        SimWorld world = ForeignClusterFaults.WorldOf(1, static options => options with { WaitToJoin = true });
+        World world = ForeignClusterFaults.WorldOf(1, static options => options with { WaitToJoin = true });
         Assert.Throws<SimulationFailedException>(() => ForeignClusterFaults.RequireRejection(world, target: 1));
         Assert.Equal("strangers", world.Result.Violation!.Checker);
     }
@@ -196,7 +196,7 @@ public sealed class AdmissionScriptTests : FormedClusterTests
         Cluster.Expect(ReasonCode.OtherCluster);
         World.Kill(Follower);
         World.Kill(Joiner);
-        World.Addresses.Move([Joiner, Follower], [World.AddressOf(Follower), World.Addresses.NewAddress()]);
+        World.Parts.Addresses.Move([Joiner, Follower], [World.AddressOf(Follower), World.Parts.Addresses.NewAddress()]);
         Cluster.Start(Joiner, [Joiner]);
         Cluster.AwaitRefusal(Joiner, EventAction.AcceptMessage, ReasonCode.OtherCluster, Cluster.Interval);
         Cluster.AwaitRefusal(Leader, EventAction.AddServer, ReasonCode.OtherCluster, Soon);
@@ -275,8 +275,8 @@ public sealed class AdmissionScriptTests : FormedClusterTests
         int away = 3 - Follower;
         int[] moved = [Leader, Follower];
         Array.ForEach([0, 1, 2], World.Kill);
-        World.Addresses.Move(
-            [Leader, Follower, away], [World.Addresses.NewAddress(), World.AddressOf(away), World.Addresses.NewAddress()]);
+        World.Parts.Addresses.Move(
+            [Leader, Follower, away], [World.Parts.Addresses.NewAddress(), World.AddressOf(away), World.Parts.Addresses.NewAddress()]);
         Array.ForEach(moved, server => Cluster.Start(server, [0, 1, 2]));
         Cluster.Await(
             () => Array.Exists(moved, Leads), Cluster.FailureTimeout * 4, "the servers that have moved elect no leader");

@@ -34,7 +34,7 @@ internal sealed class DiscoveryCluster : ScriptedCluster
             StateMachine = static () => new NoStateMachine(),
             UpgradedStateMachine = static () => new NotesMachine(),
             FatalCommand = NotesMachine.Fatal,
-        }, Profile.Unchecked);
+        }, mayFormSeveralClusters: true);
         foreach (SimServer server in World.Servers)
         {
             World.Wipe(server.Number);

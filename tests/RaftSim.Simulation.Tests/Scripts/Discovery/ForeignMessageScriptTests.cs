@@ -74,7 +74,7 @@ public sealed class ForeignMessageScriptTests : FormedClusterTests
 
     private void Announce(int to, IEnumerable<int> crowd)
     {
-        World.Loop.Submit(World.At(to), [.. crowd.Select(one => ServerInput.Received(new Envelope
+        World.Parts.Loop.Submit(World.At(to), [.. crowd.Select(one => ServerInput.Received(new Envelope
         {
             From = new($"c{one}"),
             FromDisk = new(1, (ulong)one),

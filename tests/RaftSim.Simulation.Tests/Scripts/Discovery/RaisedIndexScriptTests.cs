@@ -87,11 +87,11 @@ public sealed class RaisedIndexScriptTests : FormedClusterTests
     {
         Form(seed);
         Duration decades = Duration.Seconds(50L * 365 * 86_400);
-        World.Clocks.JumpWallClock(Leader, decades * -1);
+        World.Parts.Clocks.JumpWallClock(Leader, decades * -1);
 
         DiscoveryCluster.RequireError(Restore(LongerLog), "set the correct date");
 
-        World.Clocks.JumpWallClock(Leader, decades);
+        World.Parts.Clocks.JumpWallClock(Leader, decades);
         Assert.IsType<CommandReply>(Restore(LongerLog));
     }
 

@@ -39,7 +39,7 @@ public sealed class SuccessorScriptTests : FormedClusterTests
 
         if (common is ReasonCode.NewAddress or ReasonCode.SameName)
         {
-            World.Addresses.Move([Follower], [World.Addresses.NewAddress()]);
+            World.Parts.Addresses.Move([Follower], [World.Parts.Addresses.NewAddress()]);
         }
 
         string name = common == ReasonCode.SameAddress ? "new" : Name;

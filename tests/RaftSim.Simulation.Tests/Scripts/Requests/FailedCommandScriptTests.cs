@@ -177,7 +177,7 @@ public sealed class FailedCommandScriptTests
         cluster.World.RunFor(Soon);
         ServerNode leader = cluster.World.Node(Leader);
         Skip skip = leader.Skips.Awaited!.Value;
-        MonoTime now = cluster.World.At(Leader).TimeAt(cluster.World.Timeline.Now);
+        MonoTime now = cluster.World.At(Leader).TimeAt(cluster.World.Parts.Timeline.Now);
         Assert.True(leader.Raft!.Propose([Entry(skip with { Cause = null }, 1), Entry(skip, 2)], now).IsAccepted);
         Assert.EndsWith("an operator had it skipped", cluster.ReplyTo<ErrorReply>(command, Soon).Text, StringComparison.Ordinal);
 

@@ -94,7 +94,7 @@ public sealed class OperatorScriptTests
             Assert.True(isRight, $"{Now() - began} after its election, the leader shows {shown}");
         }
 
-        MonoTime Now() => cluster.World.At(Leader).TimeAt(cluster.World.Timeline.Now);
+        MonoTime Now() => cluster.World.At(Leader).TimeAt(cluster.World.Parts.Timeline.Now);
 
         CommitStats? Figures() => cluster.Ask<AutopilotExplanationReply>(Leader, new GetAutopilotExplanationRequest()).Commits;
     }

@@ -33,7 +33,7 @@ public sealed class ReadScriptTests
         RequireShared(cluster, queries: 1, requests: 1, Hop * 2);
 
         // Callers of the HTTP API share the next request while one is under way.
-        SharedReaders readers = new(cluster.World, new GetRaftConfigurationRequest(Stale: false));
+        SharedReaders readers = new(cluster.World.Parts, new GetRaftConfigurationRequest(Stale: false));
         int before = cluster.World.Requests.Count;
         for (int caller = 0; caller < 3; caller++)
         {
@@ -114,7 +114,7 @@ public sealed class ReadScriptTests
         TimedCluster cluster = new(seed);
         cluster.Form(static options => options with { ReadLease = true });
         Job job = new();
-        cluster.World.Calls.RequestLeadershipSession(Leader, job);
+        cluster.World.Parts.Calls.RequestLeadershipSession(Leader, job);
         for (int i = 0; i < 20; i++)
         {
             cluster.ReplyTo<QueryReply>(cluster.Send(Leader, Count), Hop / 2);
@@ -123,7 +123,7 @@ public sealed class ReadScriptTests
 
         cluster.Loses = static (_, _, _) => true;
         cluster.Await(() => !job.IsActive, cluster.Options.ElectionTimeout, "a tenure without a majority does not end");
-        MonoTime now = cluster.World.At(Leader).TimeAt(cluster.World.Timeline.Now);
+        MonoTime now = cluster.World.At(Leader).TimeAt(cluster.World.Parts.Timeline.Now);
         Assert.True(now == job.Until, $"a tenure until {job.Until} ends at {now}");
     }
 

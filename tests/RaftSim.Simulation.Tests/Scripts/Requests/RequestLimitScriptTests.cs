@@ -56,7 +56,7 @@ public sealed class RequestLimitScriptTests
         }
 
         Assert.True(!latest.IsOver, $"caller {Limit} gets {latest.Reply}");
-        SimHost host = cluster.World.Clients.Hosts[Leader];
+        SimHost host = cluster.World.Parts.Clients.Hosts[Leader];
         Assert.True(host.RejectionReason(last)?.Kind == ServerErrorKind.Busy, $"the host takes more than {Limit} callers");
         Assert.True(
             host.RejectionReason(last is WaitRequest ? Count : new WatchRequest(default)) is null, "watches share their limit");

@@ -1,7 +1,7 @@
 using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Ending;
-using RaftSim.Simulation.Folders;
+using RaftSim.Simulation.Directories;
 using RaftSim.Storage;
 
 namespace RaftSim.Simulation.Tests.Scripts;

@@ -1,6 +1,6 @@
 using System.Buffers;
 using RaftSim.Server;
-using RaftSim.Simulation.Folders;
+using RaftSim.Simulation.Directories;
 
 namespace RaftSim.Simulation.Tests.Scripts;
 

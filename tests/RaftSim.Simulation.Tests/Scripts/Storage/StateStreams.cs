@@ -1,7 +1,7 @@
 using System.Text;
 using RaftSim.Autopilot;
 using RaftSim.Server;
-using RaftSim.Simulation.Folders;
+using RaftSim.Simulation.Directories;
 
 namespace RaftSim.Simulation.Tests.Scripts;
 

@@ -1,5 +1,5 @@
 using RaftSim.Server;
-using RaftSim.Simulation.Folders;
+using RaftSim.Simulation.Directories;
 using RaftSim.Storage;
 using static RaftSim.Simulation.Tests.Scripts.ProbedCluster;
 

@@ -85,9 +85,9 @@ public sealed class TranscriptTests
         Transcript cluster = new(
             ["1.0.0", "1.0.0", "1.0.0", "1.0.0 replica", "2.0.0", "2.0.0", "2.0.0", "2.0.0 replica"], newcomers: 4);
         cluster.Step("three voters and a read replica start", 25);
-        cluster.Step("two newer servers join", 30, static world => Array.ForEach([4, 5], world.Membership.Admit));
-        cluster.Step("the third joins", 70, static world => world.Membership.Admit(6));
-        cluster.Step("a newer read replica joins", 10, static world => world.Membership.Admit(7));
+        cluster.Step("two newer servers join", 30, static world => Array.ForEach([4, 5], world.Parts.Membership.Admit));
+        cluster.Step("the third joins", 70, static world => world.Parts.Membership.Admit(6));
+        cluster.Step("a newer read replica joins", 10, static world => world.Parts.Membership.Admit(7));
         cluster.Step("the older servers are shut down", 20, static world => Array.ForEach([0, 1, 2, 3], world.Kill));
         cluster.Check("upgrade");
     }

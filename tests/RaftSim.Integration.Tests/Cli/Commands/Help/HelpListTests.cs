@@ -8,8 +8,8 @@ namespace RaftSim.Integration.Tests.Cli;
 public sealed class HelpListTests
 {
     [Theory]
-    [InlineData("faults", "Faults/FaultKind.cs", typeof(FaultKind))]
-    [InlineData("states", "Runs/States/SimState.cs", typeof(SimState))]
+    [InlineData("faults", "FaultKind.cs", typeof(FaultKind))]
+    [InlineData("states", "Checkers/States/SimState.cs", typeof(SimState))]
     public void A_list_is_generated_from_its_comments(string list, string file, Type type)
     {
         string[] comments = Golden.Read($"src/RaftSim.Simulation/{file}").Split("<summary>")[2..];
@@ -24,14 +24,14 @@ public sealed class HelpListTests
         }
     }
 
-    // Every checker that can fail a seed can be looked up. Four only gather facts for the others.
+    // Every checker that can fail a seed can be looked up. Five only gather facts for the others.
     [Fact]
     public async Task Every_checker_is_described()
     {
         AssertEach(
             SimWorld.Swarm(1).Checkers.All
-                .Where(static one => one.Name is not ("states" or "registry" or "times" or "autopilot")),
-            static checker => Assert.Single(HelpLists.Find(checker.Name)["checkers"]));
+                .Select(static one => one.Name).Distinct().Except(["states", "registry", "times", "autopilot", "contacts"]),
+            static name => Assert.Single(HelpLists.Find(name)["checkers"]));
         (string text, _) = await InProcess.EndAsync(0, ".", null, "help", "exactly-once");
         Assert.EndsWith(
             "Checkers:\n  exactly-once  Fails when a command is applied at two indexes.\n", text, StringComparison.Ordinal);

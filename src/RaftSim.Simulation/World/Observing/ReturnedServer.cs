@@ -1,6 +1,4 @@
-using RaftSim.Simulation.Checkers;
-
-namespace RaftSim.Simulation.Recovery;
+namespace RaftSim.Simulation.Checkers;
 
 /// <summary>A server that a recovery has removed, and that runs with its old disk again.</summary>
 /// <param name="Number">The number of the server.</param>

@@ -5,7 +5,7 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Timing;
 
 /// <summary>Measures <see cref="RunTimes"/> while a world runs. It never reports a violation.</summary>
-internal sealed class RunTimesRecorder(SimWorld world) : IChecker
+internal sealed class RunTimesRecorder(IReadOnlyWorld world, SeedRun run) : IBuiltInChecker
 {
     private readonly Duration[] _lastContact = new Duration[world.ServerCount];
     private Term _term;
@@ -29,6 +29,9 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     /// <inheritdoc/>
     public string Name => "times";
 
+    /// <inheritdoc/>
+    public bool ObservesClones => false;
+
     /// <summary>The times measured so far.</summary>
     public RunTimes Times { get; } = new();
 
@@ -45,13 +48,13 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
             : _storyStandstill;
 
     private bool HasSteadyWriters =>
-        world.Runner.Driver.IsRunning && (world.Runner.Story.Workload?.IsSteady ?? world.Runner.Workload.HasSteadyWrites);
+        run.Driver.IsRunning && (run.Story.Workload?.IsSteady ?? run.Workload.HasSteadyWrites);
 
     // These clients want to write, but can send no request.
     private bool HaveClientsNoServer => HasSteadyWriters && !Array.Exists(world.Servers, static server => server.IsUp);
 
     /// <summary>Returns the times for a result. In a story, and after its workload, that is a copy with its standstill.</summary>
-    public RunTimes Current() => world.Runner is { Injector: not null, Driver.HasRunForStory: false }
+    public RunTimes Current() => run is { Injector: not null, Driver.HasRunForStory: false }
         ? Times
         : Times.WithStandstill(StoryStandstill.Length, StoryStandstill.Start);
 
@@ -60,9 +63,9 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     {
         _storyStandstill = StoryStandstill;
         OpenStandstill = hasCommitted ? Duration.Zero : OpenStandstill;
-        _areCommandsRefused &= HasSteadyWriters && world.Runner.Injector is null;
+        _areCommandsRefused &= HasSteadyWriters && run.Injector is null;
         Duration since = hasCommitted ? world.Now : _storyWaitSince ?? world.Now;
-        bool isWaiting = world.Runner.Injector is null ? IsStoryWaiting(hasCommitted) : FirstPending() is not null;
+        bool isWaiting = run.Injector is null ? IsStoryWaiting(hasCommitted) : FirstPending() is not null;
         _storyWaitSince = !_isEnded && (isWaiting || _areCommandsRefused || HaveClientsNoServer) ? since : null;
     }
 
@@ -209,11 +212,11 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     // The newest version may have retired a command that a server's older one accepts.
     private bool IsValidStoryWrite(int server, ServerRequest request)
     {
-        return world.Runner.Injector is null
-            && (request is OpenSessionRequest || Accepts(world.Versions.Validator) || Accepts(world.At(server).Apply?.Machine));
+        return run.Injector is null
+            && (request is OpenSessionRequest || Accepts(world.Validator) || Accepts(world.At(server).Apply?.Machine));
 
         bool Accepts(IStateMachine? machine) =>
-            machine is not null && request is ProposeRequest propose && KnownCommands.Accepts(machine, propose.Payload);
+            machine is not null && request is ProposeRequest propose && CommandValidation.Accepts(machine, propose.Payload);
     }
 
     private bool IsStoryWaiting(bool hasCommitted)

@@ -1,7 +1,7 @@
 using RaftSim.Autopilot;
 using static RaftSim.Simulation.FaultKind;
 
-namespace RaftSim.Simulation.Faults;
+namespace RaftSim.Simulation;
 
 /// <summary>Describes the requested faults that never occurred, with what each one needs.</summary>
 internal static class MissingFaults
@@ -34,8 +34,8 @@ internal static class MissingFaults
                 + "and no DisableUpgradeMigration",
             CanMigrate),
         SettingsRace => new(
-            "a run longer than FailureTimeout", static world => world.Runner.Length > world.Servers[0].Options.FailureTimeout),
-        FaultKind.Recovery => new("the default SimOptions.StateMachine", static world => !world.HasUserMachine),
+            "a run longer than FailureTimeout", static world => world.Runner.Length > world.Parts.Servers[0].Options.FailureTimeout),
+        FaultKind.Recovery => new("the default SimOptions.StateMachine", static world => !world.Parts.HasUserMachine),
         _ => null,
     };
 
@@ -55,19 +55,19 @@ internal static class MissingFaults
     // The fault budget counts only the voters that zones and upgrades are certain to leave.
     private static Need Voters(int count) => new(
         $"at least {count} servers (and as many zones and newcomers, if there are any)",
-        world => Math.Min(world.ServerCount, world.Membership.MinVoters) >= count);
+        world => Math.Min(world.ServerCount, world.Parts.Membership.MinVoters) >= count);
 
     private static bool CanMigrate(SimWorld world)
     {
-        AutopilotConfig config = world.Runner.Delays.Autopilot;
-        IEnumerable<string> versions = world.Servers.Select(server => ServerTraits.VersionTextOf(
+        AutopilotConfig config = world.Parts.Delays.Autopilot;
+        IEnumerable<string> versions = world.Parts.Servers.Select(server => ServerTraits.VersionTextOf(
             new() { Id = default, Version = server.Options.Version, Meta = server.Options.Meta }, config));
         bool hasTwoVersions = world.Runner.Plan.Includes(Upgrade) || versions.Distinct(StringComparer.Ordinal).Count() > 1;
         return hasTwoVersions && !config.DisableUpgradeMigration;
     }
 
     private static IEnumerable<string> ZonesOf(SimWorld world) =>
-        Enumerable.Range(0, world.ServerCount).Select(world.Membership.ZoneTagOf).Distinct(StringComparer.Ordinal);
+        Enumerable.Range(0, world.ServerCount).Select(world.Parts.Membership.ZoneTagOf).Distinct(StringComparer.Ordinal);
 
     private sealed record Need(string Text, Func<SimWorld, bool> IsMetBy);
 }

@@ -1,0 +1,82 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation;
+
+/// <summary>The state of a <see cref="World"/>, without the means to run it, to send requests or to inject faults.</summary>
+internal interface IReadOnlyWorld
+{
+    /// <inheritdoc cref="SimWorld.Seed"/>
+    ulong Seed { get; }
+
+    /// <inheritdoc cref="SimWorld.Options"/>
+    SimOptions Options { get; }
+
+    /// <inheritdoc cref="SimWorld.Now"/>
+    Duration Now { get; }
+
+    /// <inheritdoc cref="SimWorld.Network"/>
+    SimNetwork Network { get; }
+
+    /// <summary>The cluster's servers, without clones.</summary>
+    SimServer[] Servers { get; }
+
+    /// <inheritdoc cref="SimWorld.ServerCount"/>
+    int ServerCount { get; }
+
+    /// <inheritdoc cref="SimWorld.Leader"/>
+    int? Leader { get; }
+
+    /// <inheritdoc cref="SimWorld.Requests"/>
+    IReadOnlyList<SimRequest> Requests { get; }
+
+    /// <inheritdoc cref="SimWorld.Committed"/>
+    LogIndex Committed { get; }
+
+    /// <summary>What was committed at each index.</summary>
+    CommitHistory Commits { get; }
+
+    /// <summary>The restores that state machines have applied, which shift the indexes that clients see.</summary>
+    AppliedRestores Restores { get; }
+
+    /// <summary>How much longer a recovery may take under the servers' settings.</summary>
+    RecoveryDelays Delays { get; }
+
+    /// <summary>Lets all servers share the configurations that they decode.</summary>
+    ConfigurationCodec Configurations { get; }
+
+    /// <inheritdoc cref="Versions.Validator"/>
+    IStateMachine Validator { get; }
+
+    /// <summary>Whether the state machine is the user's, so that its results can be compared but not calculated.</summary>
+    bool HasUserMachine { get; }
+
+    /// <summary>Returns a server or a clone, by its number.</summary>
+    SimServer At(int number);
+
+    /// <summary>Returns whether a number is that of a clone.</summary>
+    bool IsClone(int number);
+
+    /// <summary>Returns whether an address is that of a clone.</summary>
+    bool IsCloneAt(ServerAddress address);
+
+    /// <summary>
+    /// Returns whether a server is part of the world, up or down. One that joins later or was removed permanently is not.
+    /// </summary>
+    bool IsPresent(int server);
+
+    /// <inheritdoc cref="SimWorld.Status"/>
+    RaftStatus Status(int server);
+
+    /// <summary>
+    /// Returns a running server, for reading only; throws <see cref="InvalidOperationException"/> if it is down.
+    /// </summary>
+    ServerNode Node(int server);
+
+    /// <summary>Returns the address of a server, up or down.</summary>
+    ServerAddress AddressOf(int server);
+
+    /// <summary>Describes the role and the log of each server, for the explanation of a violation.</summary>
+    string DescribeServers();
+}
