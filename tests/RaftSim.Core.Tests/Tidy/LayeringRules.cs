@@ -5,17 +5,16 @@ namespace RaftSim.Core.Tests.Tidy;
 /// <summary>The dependencies that directories and projects may have. docs/internals/ARCHITECTURE.md has the picture.</summary>
 internal static partial class LayeringRules
 {
-    // Inside Core, the engines use only the vocabulary at the root, and Server and Wire use the engines.
+    // Inside Core, the engines use only Common, and Server and Wire use the engines. The root has no source file.
     private static readonly SortedDictionary<string, string[]> _mayUse = new(StringComparer.Ordinal)
     {
-        [""] = [],
+        ["Common"] = [],
         ["Raft"] = [],
-        ["Membership"] = [],
         ["Storage"] = [],
         ["Autopilot"] = [],
-        ["Server"] = ["Autopilot", "Membership", "Raft", "Storage", "Wire"],
+        ["Server"] = ["Autopilot", "Raft", "Storage", "Wire"],
         ["StateMachines"] = ["Server"],
-        ["Wire"] = ["Autopilot", "Membership", "Raft", "Server"],
+        ["Wire"] = ["Autopilot", "Raft", "Server"],
     };
 
     private static readonly SortedDictionary<string, string[]> _mayReference = new(StringComparer.Ordinal)

@@ -24,7 +24,7 @@ public sealed class LayeringTests
     [InlineData("Storage", "private readonly global::RaftSim.Raft.RaftNode _node;", true)]
     [InlineData("Storage", "Open(Raft.RaftRole.Leader);", true)]
     [InlineData("Raft", "using RaftSim.Server;", true)]
-    [InlineData("", "using RaftSim.Wire;", true)]
+    [InlineData("Common", "using RaftSim.Wire;", true)]
     [InlineData("Wire", "using RaftSim.Storage;", true)]
     [InlineData("Raft", "using RaftSim.Raft;", false)]
     [InlineData("Server", "using RaftSim.Raft;", false)]
@@ -35,7 +35,7 @@ public sealed class LayeringTests
     [InlineData("Storage", "namespace RaftSim.Storage;", false)]
     public void A_use_of_another_directory_is_detected(string directory, string line, bool isBad)
     {
-        string file = $"src/RaftSim.Core/{(directory.Length == 0 ? "" : $"{directory}/")}A.cs";
+        string file = $"src/RaftSim.Core/{directory}/A.cs";
 
         Assert.Equal(isBad ? [$"{file}:1: {line}"] : [], LayeringRules.StrayUses(file, [line]));
     }

@@ -58,6 +58,7 @@ internal static partial class SourceRules
         string expected = isCore ? "RaftSim" + directory["RaftSim.Core".Length..] : directory;
 
         // The manual shows these namespaces.
+        expected = expected.StartsWith("RaftSim.Common", StringComparison.Ordinal) ? "RaftSim" : expected;
         expected = expected.Replace("RaftSim.FaultTesting", "RaftSim.Testing", StringComparison.Ordinal)
             .Replace("RaftSim.StateMachines", "RaftSim.Server", StringComparison.Ordinal)
             .Replace("World.Observing", "Checkers", StringComparison.Ordinal);

@@ -9,7 +9,7 @@ public sealed class TidySourceTests
     private const string Rules = "tests/RaftSim.Core.Tests/Tidy/";
 
     // Go parses the fraction of a duration as a double, and so must this file. TidySignatureTests lists the members.
-    private const string DurationText = "src/RaftSim.Core/DurationText.cs";
+    private const string DurationText = "src/RaftSim.Core/Common/Time/DurationText.cs";
 
     private static readonly string[] _everything = ["src", "tests", "benchmarks"];
     private static readonly string[] _simulation = ["src/RaftSim.Simulation", "src/RaftSim.Verification", "src/RaftSim.WhatIf"];
