@@ -24,9 +24,9 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
     /// <summary>The address of the server that responded last.</summary>
     public string Address => Servers.Current.Address.Url;
 
-    /// <summary>Whether a response consists of <see cref="SnapshotFrames"/>.</summary>
+    /// <summary>Whether a response consists of <see cref="ArchiveFrames"/>.</summary>
     public static bool HasFrames(HttpResponseMessage response) =>
-        response.Content.Headers.ContentType?.MediaType is SnapshotFrames.MediaType;
+        response.Content.Headers.ContentType?.MediaType is ArchiveFrames.MediaType;
 
     /// <summary>Sends a GET request and returns the response, whatever its status.</summary>
     public Task<ApiResponse> GetAsync(string path, string errorPrefix, CancellationToken cancellation) =>
@@ -89,7 +89,7 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
         HttpMethod method = archive is null ? HttpMethod.Get : HttpMethod.Put;
         using HttpRequestMessage request = server.RequestFor(method, path);
         request.Content = archive is null ? null : new StreamContent(archive, UploadBufferBytes);
-        request.Headers.Accept.ParseAdd($"{SnapshotFrames.MediaType}, */*");
+        request.Headers.Accept.ParseAdd($"{ArchiveFrames.MediaType}, */*");
 
         // With "Expect: 100-continue", a rejection arrives before the upload.
         request.Headers.ExpectContinue = archive is { CanSeek: true, Length: > UploadBufferBytes };

@@ -11,7 +11,7 @@ namespace RaftSim.Http;
 
 /// <summary>
 /// <c>/v1/operator/snapshot</c>: saves and restores snapshot archives of the replicated state, buffered in a temporary file
-/// rather than in memory. A client that accepts <see cref="SnapshotFrames"/> gets progress reports, and its saves need no such
+/// rather than in memory. A client that accepts <see cref="ArchiveFrames"/> gets progress reports, and its saves need no such
 /// file.
 /// </summary>
 internal sealed class SnapshotApi(ApiPipeline api)
@@ -123,7 +123,7 @@ internal sealed class SnapshotApi(ApiPipeline api)
                 request, meta, archive, sent => frames.WriteProgressAsync(sent, meta.Size, aborted)).ConfigureAwait(false);
             if (rejected is null)
             {
-                await frames.WriteAsync(FrameKind.End, default, aborted).ConfigureAwait(false);
+                await frames.WriteAsync(ArchiveFrameKind.End, default, aborted).ConfigureAwait(false);
             }
 
             return rejected;
@@ -145,7 +145,7 @@ internal sealed class SnapshotApi(ApiPipeline api)
         {
             DiskSpace.RequireFreeSpace(archive, context.Request.ContentLength ?? 0);
             ArchiveMeta meta =
-                await SnapshotArchive.ReadAsync(body, archive, context.RequestAborted, request.Server).ConfigureAwait(false);
+                await ArchiveFormat.ReadAsync(body, archive, context.RequestAborted, request.Server).ConfigureAwait(false);
             await body.CopyToAsync(Stream.Null, context.RequestAborted).ConfigureAwait(false);
             string digest = hash is null ? "" : DigestPrefix + Convert.ToBase64String(hash.GetHashAndReset());
             return string.Equals(sent, digest, StringComparison.Ordinal)
@@ -184,17 +184,17 @@ internal sealed class SnapshotApi(ApiPipeline api)
     }
 
     private static bool AcceptsFrames(ApiRequest request) =>
-        request.Context.Request.Headers.Accept.ToString().Contains(SnapshotFrames.MediaType, StringComparison.Ordinal);
+        request.Context.Request.Headers.Accept.ToString().Contains(ArchiveFrames.MediaType, StringComparison.Ordinal);
 
     // A failure before the first frame is sent as an ordinary error response.
-    private static ApiResult FramedResponse(Func<SnapshotFrames, Task<ApiResult?>> write) =>
-        ApiResult.Stream(SnapshotFrames.MediaType, async (response, aborted) =>
+    private static ApiResult FramedResponse(Func<ArchiveFrames, Task<ApiResult?>> write) =>
+        ApiResult.Stream(ArchiveFrames.MediaType, async (response, aborted) =>
         {
-            SnapshotFrames frames = new(response.Body);
+            ArchiveFrames frames = new(response.Body);
             if (await write(frames).ConfigureAwait(false) is { } failure)
             {
                 await (response.HasStarted
-                    ? frames.WriteAsync(FrameKind.Failure, failure.Body, aborted)
+                    ? frames.WriteAsync(ArchiveFrameKind.Failure, failure.Body, aborted)
                     : failure.WriteAsync(response.HttpContext)).ConfigureAwait(false);
             }
         });

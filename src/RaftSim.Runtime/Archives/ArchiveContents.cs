@@ -24,10 +24,10 @@ internal readonly record struct ArchiveContents(long ClusterBytes, int Sessions,
 internal sealed class StateValidator : IDisposable
 {
     // The header, and the length of the cluster metadata.
-    private readonly byte[] _prefix = new byte[SnapshotArchive.HeaderBytes + sizeof(int)];
+    private readonly byte[] _prefix = new byte[ArchiveFormat.HeaderBytes + sizeof(int)];
     private readonly ByteCounter _counter = new();
     private readonly SessionMachine _machine;
-    private readonly ReplicatedRestore _restore;
+    private readonly ReplicatedStateSink _restore;
     private InvariantException? _error;
 
     public StateValidator()
@@ -42,8 +42,8 @@ internal sealed class StateValidator : IDisposable
     /// <summary>The number of tokens and policies so far.</summary>
     public int Records => _restore.Manifest?.Records.Count ?? 0;
 
-    /// <summary>The first <see cref="SnapshotArchive.HeaderBytes"/>; empty if there are fewer.</summary>
-    public ReadOnlySpan<byte> Header => _prefix.AsSpan(0, Length < SnapshotArchive.HeaderBytes ? 0 : SnapshotArchive.HeaderBytes);
+    /// <summary>The first <see cref="ArchiveFormat.HeaderBytes"/>; empty if there are fewer.</summary>
+    public ReadOnlySpan<byte> Header => _prefix.AsSpan(0, Length < ArchiveFormat.HeaderBytes ? 0 : ArchiveFormat.HeaderBytes);
 
     /// <summary>
     /// Consumes the next bytes. Errors are deferred to <see cref="Complete"/>, because a checksum mismatch may explain them
@@ -57,7 +57,7 @@ internal sealed class StateValidator : IDisposable
             bytes[..prefixBytes].CopyTo(_prefix.AsSpan((int)Length));
         }
 
-        int headerBytes = (int)Math.Clamp(SnapshotArchive.HeaderBytes - Length, 0, bytes.Length);
+        int headerBytes = (int)Math.Clamp(ArchiveFormat.HeaderBytes - Length, 0, bytes.Length);
         Length += bytes.Length;
         try
         {
@@ -85,8 +85,8 @@ internal sealed class StateValidator : IDisposable
             throw new InvalidDataException(error.Message, error);
         }
 
-        long clusterBytes = sizeof(int) + BinaryPrimitives.ReadInt32LittleEndian(_prefix.AsSpan(SnapshotArchive.HeaderBytes));
-        long sessionBytes = Length - SnapshotArchive.HeaderBytes - clusterBytes - _machine.KeyBytes - _counter.Bytes;
+        long clusterBytes = sizeof(int) + BinaryPrimitives.ReadInt32LittleEndian(_prefix.AsSpan(ArchiveFormat.HeaderBytes));
+        long sessionBytes = Length - ArchiveFormat.HeaderBytes - clusterBytes - _machine.KeyBytes - _counter.Bytes;
         return new ArchiveContents(clusterBytes, _machine.SessionCount, sessionBytes, _counter.Bytes)
         {
             Keys = _machine.KeyCount,

@@ -25,13 +25,13 @@ internal sealed record ArchiveMeta(
 
     /// <summary>Creates the metadata for a saved state.</summary>
     public static ArchiveMeta Of(in LogPosition last, string stateMachine, long size, DateTimeOffset now) => new(
-        SnapshotArchive.Version,
+        ArchiveFormat.Version,
         string.Create(CultureInfo.InvariantCulture, $"{last.Term}-{last.Index}-{now.ToUnixTimeMilliseconds()}"),
         last.Index.Value,
         last.Term.Value,
         size,
         stateMachine,
-        SnapshotArchive.Format);
+        ArchiveFormat.Format);
 
     private static DateTimeOffset? ParseUnixMilliseconds(string text)
     {

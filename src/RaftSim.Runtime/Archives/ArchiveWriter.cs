@@ -7,7 +7,7 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Writes a <see cref="SnapshotArchive"/> in one pass. Each part of the state becomes a separate gzip member (RFC 1952
+/// Writes a <see cref="ArchiveFormat"/> in one pass. Each part of the state becomes a separate gzip member (RFC 1952
 /// §2.2), so parts are compressed in parallel, and only if they are compressible. The state's size precedes the state, so
 /// the first member is stored uncompressed and overwritten at the end.
 /// </summary>
@@ -42,7 +42,7 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
             await _lastWrite.ConfigureAwait(false);
             archive.SetLength(_start);
             _hash.GetHashAndReset();
-            content = (byte[])[.. SnapshotArchive.Header(), .. content.Span];
+            content = (byte[])[.. ArchiveFormat.Header(), .. content.Span];
             StateBytes = 0;
         }
 
@@ -135,19 +135,19 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
     private byte[] MetaOf(SavedPartReply part)
     {
         const int DigitsMax = 19;
-        string json = SnapshotArchive.JsonOf(ArchiveMeta.Of(part.Last, part.StateMachine, StateBytes, now));
+        string json = ArchiveFormat.JsonOf(ArchiveMeta.Of(part.Last, part.StateMachine, StateBytes, now));
         int digits = StateBytes.ToString(CultureInfo.InvariantCulture).Length;
         return Encoding.UTF8.GetBytes(json + new string(' ', DigitsMax - digits));
     }
 
     private byte[] Preamble(SavedPartReply part) =>
-        [.. FileOf(SnapshotArchive.MetaName, MetaOf(part)), .. TarFiles.HeaderOf(SnapshotArchive.StateName, StateBytes, now)];
+        [.. FileOf(ArchiveFormat.MetaName, MetaOf(part)), .. TarFiles.HeaderOf(ArchiveFormat.StateName, StateBytes, now)];
 
     private byte[] Trailer(SavedPartReply part)
     {
-        string sums = SnapshotArchive.ChecksumLine(SHA256.HashData(MetaOf(part)), SnapshotArchive.MetaName)
-            + SnapshotArchive.ChecksumLine(_hash.GetHashAndReset(), SnapshotArchive.StateName);
-        byte[] file = FileOf(SnapshotArchive.SumsName, Encoding.ASCII.GetBytes(sums));
+        string sums = ArchiveFormat.ChecksumLine(SHA256.HashData(MetaOf(part)), ArchiveFormat.MetaName)
+            + ArchiveFormat.ChecksumLine(_hash.GetHashAndReset(), ArchiveFormat.StateName);
+        byte[] file = FileOf(ArchiveFormat.SumsName, Encoding.ASCII.GetBytes(sums));
         return [.. new byte[TarFiles.PaddingOf(StateBytes)], .. file, .. new byte[2 * TarFiles.BlockBytes]];
     }
 

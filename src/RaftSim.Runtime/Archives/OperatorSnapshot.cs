@@ -155,16 +155,16 @@ internal static class OperatorSnapshot
         Stream archive, RestoreWindow parts, Func<long, Task>? onProgress, CancellationToken cancellation)
     {
         archive.Position = 0;
-        GZipStream gzip = SnapshotArchive.Decompress(archive);
+        GZipStream gzip = ArchiveFormat.Decompress(archive);
         await using (gzip.ConfigureAwait(false))
         {
             TarFiles tar = new(gzip);
-            while (await tar.NextAsync(cancellation).ConfigureAwait(false) is { Name: not SnapshotArchive.StateName })
+            while (await tar.NextAsync(cancellation).ConfigureAwait(false) is { Name: not ArchiveFormat.StateName })
             {
                 // The other files may come first.
             }
 
-            long sent = (await tar.ReadAsync(new byte[SnapshotArchive.HeaderBytes], cancellation).ConfigureAwait(false)).Length;
+            long sent = (await tar.ReadAsync(new byte[ArchiveFormat.HeaderBytes], cancellation).ConfigureAwait(false)).Length;
             while (await tar.ReadAsync(parts.Buffer, cancellation).ConfigureAwait(false) is { IsEmpty: false } part)
             {
                 if (await parts.SendAsync(part.Length).ConfigureAwait(false) is { } error)

@@ -51,7 +51,7 @@ public sealed class AclRecordTableTests
         Write(new RecordWrite("b", Bytes("2")));
         ReplicatedState other = new();
         using (ISnapshotSource source = _state.Capture(new SessionMachine(new ByteMachine()), new(1), default)!)
-        using (ReplicatedRestore restore = other.BeginRestore(new SessionMachine(new ByteMachine())))
+        using (ReplicatedStateSink restore = other.BeginRestore(new SessionMachine(new ByteMachine())))
         {
             byte[] buffer = new byte[100];
             for (int read = source.Read(buffer); read > 0; read = source.Read(buffer))

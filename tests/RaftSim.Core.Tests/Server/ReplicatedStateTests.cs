@@ -72,7 +72,7 @@ public sealed class ReplicatedStateTests
 
             ReplicatedStateTests copy = new();
             copy.ApplyMany(prng, 5);
-            using ReplicatedRestore restore = copy._state.BeginRestore(copy._sessions);
+            using ReplicatedStateSink restore = copy._state.BeginRestore(copy._sessions);
             foreach (byte[] piece in content.Chunk(1 + (int)prng.Below(50)))
             {
                 restore.Write(piece);
@@ -109,7 +109,7 @@ public sealed class ReplicatedStateTests
             ReplicatedStateTests copy = new();
             copy.ApplyMany(new Prng(3), 9);
             byte[] before = copy.Content(100);
-            using (ReplicatedRestore restore = copy._state.BeginRestore(copy._sessions))
+            using (ReplicatedStateSink restore = copy._state.BeginRestore(copy._sessions))
             {
                 restore.Write(content.AsSpan(0, length));
                 Assert.Throws<InvariantException>(restore.Commit);
@@ -125,7 +125,7 @@ public sealed class ReplicatedStateTests
         Apply(Initialize(1));
         byte[] content = Content(100);
         Apply(Set(2, cas: null));
-        using ReplicatedRestore restore = _state.BeginRestore(_sessions);
+        using ReplicatedStateSink restore = _state.BeginRestore(_sessions);
         restore.Write(content);
         _machine.FailsIn = "commit";
 
@@ -137,7 +137,7 @@ public sealed class ReplicatedStateTests
     [Fact]
     public void An_absurd_length_is_reported_as_corruption()
     {
-        using ReplicatedRestore restore = _state.BeginRestore(_sessions);
+        using ReplicatedStateSink restore = _state.BeginRestore(_sessions);
 
         InvariantException fault = Assert.Throws<InvariantException>(() => restore.Write([0xff, 0xff, 0xff, 0xff, 1]));
 

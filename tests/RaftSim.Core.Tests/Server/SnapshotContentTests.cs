@@ -27,7 +27,7 @@ public sealed class SnapshotContentTests
                 byte[] prefix = SnapshotPrefix.Of(SnapshotMap.Encode(manifest));
 
                 List<byte[]> chunks = Take(manifest, state, out SnapshotInProgress taking);
-                byte[] restored = Restore(chunks, taking.Stored, out SnapshotRestore restore);
+                byte[] restored = Restore(chunks, taking.Stored, out SnapshotLoad restore);
 
                 string what = $"a manifest with {configuration} bytes, a state of {length}";
                 Assert.True(state.AsSpan().SequenceEqual(restored), what);
@@ -52,7 +52,7 @@ public sealed class SnapshotContentTests
         byte[] prefix = SnapshotPrefix.Of(SnapshotMap.Encode(Manifest(100)));
         for (int length = 0; length < prefix.Length; length++)
         {
-            SnapshotRestore restore = new(1, Stored);
+            SnapshotLoad restore = new(1, Stored);
             Assert.True(restore.Consume(prefix.AsMemory(0, length)).IsEmpty);
             Assert.Null(restore.Manifest);
         }
@@ -64,7 +64,7 @@ public sealed class SnapshotContentTests
     [InlineData((64 << 20) + 1)]
     public void An_absurd_length_is_reported_as_corruption(int length)
     {
-        SnapshotRestore restore = new(1, Stored);
+        SnapshotLoad restore = new(1, Stored);
 
         Assert.True(restore.Consume(BitConverter.GetBytes(length)).IsEmpty);
         Assert.True(restore.Consume(new byte[100]).IsEmpty);
@@ -75,7 +75,7 @@ public sealed class SnapshotContentTests
     [Fact]
     public void A_manifest_that_cannot_be_read_is_corruption()
     {
-        SnapshotRestore restore = new(1, Stored);
+        SnapshotLoad restore = new(1, Stored);
 
         InvariantException fault = Assert.Throws<InvariantException>(
             () => restore.Consume(SnapshotPrefix.Of([0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff])));
@@ -110,7 +110,7 @@ public sealed class SnapshotContentTests
         return chunks;
     }
 
-    private static byte[] Restore(List<byte[]> chunks, in StoredSnapshot stored, out SnapshotRestore restore)
+    private static byte[] Restore(List<byte[]> chunks, in StoredSnapshot stored, out SnapshotLoad restore)
     {
         restore = new(2, stored);
         List<byte> restored = [];

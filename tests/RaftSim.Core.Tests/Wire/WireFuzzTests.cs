@@ -37,7 +37,7 @@ public sealed class WireFuzzTests
     [Fact]
     public void Any_snapshot_is_restored_or_refused() => _fuzz.Bytes([Snapshot()], static bytes => Refusal(() =>
     {
-        using ReplicatedRestore restore = new ReplicatedState().BeginRestore(new SessionMachine(Echo()));
+        using ReplicatedStateSink restore = new ReplicatedState().BeginRestore(new SessionMachine(Echo()));
         foreach (byte[] piece in bytes.Chunk(50))
         {
             restore.Write(piece);

@@ -70,5 +70,5 @@ public sealed class ArchiveEndTests
     private static byte[] Pad(byte[] bytes, int unit) => [.. bytes, .. new byte[unit - (bytes.Length % unit)]];
 
     private static Task<ArchiveMeta> ReadAsync(byte[] file) =>
-        SnapshotArchive.ReadAsync(new MemoryStream(file), Stream.Null, CancellationToken.None);
+        ArchiveFormat.ReadAsync(new MemoryStream(file), Stream.Null, CancellationToken.None);
 }

@@ -60,7 +60,7 @@ public sealed class ArchiveFuzzTests
     public void A_length_in_the_state_reserves_no_memory(bool isOfManifest, int length)
     {
         byte[] state = [.. _state];
-        const int manifest = SnapshotArchive.HeaderBytes;
+        const int manifest = ArchiveFormat.HeaderBytes;
         int session = manifest + sizeof(int) + BinaryPrimitives.ReadInt32LittleEndian(state.AsSpan(manifest));
         BinaryPrimitives.WriteInt32LittleEndian(state.AsSpan(isOfManifest ? manifest : session), length);
         RequireCheapRefusal(Of(state), 2 << 20);
@@ -73,12 +73,12 @@ public sealed class ArchiveFuzzTests
     [InlineData("sessions")]
     public void Millions_of_empty_items_are_refused(string what)
     {
-        const int manifest = SnapshotArchive.HeaderBytes + sizeof(int);
-        int sessions = manifest + BinaryPrimitives.ReadInt32LittleEndian(_state.AsSpan(SnapshotArchive.HeaderBytes));
+        const int manifest = ArchiveFormat.HeaderBytes + sizeof(int);
+        int sessions = manifest + BinaryPrimitives.ReadInt32LittleEndian(_state.AsSpan(ArchiveFormat.HeaderBytes));
         byte[] state = what switch
         {
             "records" =>
-                [.. _state[..SnapshotArchive.HeaderBytes], .. Sized([.. _state[manifest..sessions], .. Many([0x42, 0])])],
+                [.. _state[..ArchiveFormat.HeaderBytes], .. Sized([.. _state[manifest..sessions], .. Many([0x42, 0])])],
             "answers" => [.. _state[..sessions], .. Sized(Many([0x2A, 0]))],
             _ => [.. _state[..sessions], .. Many(Sized([0x08, 1]))],
         };
@@ -112,7 +112,7 @@ public sealed class ArchiveFuzzTests
     {
         try
         {
-            ArchiveMeta meta = await SnapshotArchive.ReadAsync(new MemoryStream(archive), Stream.Null, CancellationToken.None);
+            ArchiveMeta meta = await ArchiveFormat.ReadAsync(new MemoryStream(archive), Stream.Null, CancellationToken.None);
             _ = meta.Created;
             return null;
         }

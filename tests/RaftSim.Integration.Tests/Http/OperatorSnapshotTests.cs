@@ -27,8 +27,8 @@ public sealed class OperatorSnapshotTests : IDisposable
         byte[] state = StateOf([.. BlobMachine.Noise(noise), .. new byte[zeros]]);
         byte[] archive = await SaveAsync(state);
         Assert.InRange(archive.Length, noise, noise + (zeros / 20) + 4_000);
-        Assert.True(Archives.FilesOf(archive)["state.bin"].AsSpan(SnapshotArchive.HeaderBytes).SequenceEqual(state));
-        ArchiveMeta meta = await SnapshotArchive.ReadAsync(new MemoryStream(archive), Stream.Null, default);
+        Assert.True(Archives.FilesOf(archive)["state.bin"].AsSpan(ArchiveFormat.HeaderBytes).SequenceEqual(state));
+        ArchiveMeta meta = await ArchiveFormat.ReadAsync(new MemoryStream(archive), Stream.Null, default);
         Assert.Equal(noise + zeros, meta.Contents.MachineBytes);
     }
 
@@ -76,7 +76,7 @@ public sealed class OperatorSnapshotTests : IDisposable
 
         await InProcess.EndAsync(0, _directory.Path, null, command);
         await using FileStream file = File.OpenRead(Path.Combine(_directory.Path, "a.snap"));
-        Assert.Equal(Part, (await SnapshotArchive.ReadAsync(file, Stream.Null, default)).Contents.MachineBytes);
+        Assert.Equal(Part, (await ArchiveFormat.ReadAsync(file, Stream.Null, default)).Contents.MachineBytes);
         Assert.InRange(file.Length, Part, Part + 4_000);
     }
 
@@ -114,14 +114,14 @@ public sealed class OperatorSnapshotTests : IDisposable
 
         Assert.Contains("it is gone", failure, StringComparison.Ordinal);
         await using FileStream file = File.OpenRead(Assert.Single(Directory.GetFiles(_directory.Path)));
-        Assert.Equal(4 * Part, (await SnapshotArchive.ReadAsync(file, Stream.Null, default)).Contents.MachineBytes);
+        Assert.Equal(4 * Part, (await ArchiveFormat.ReadAsync(file, Stream.Null, default)).Contents.MachineBytes);
     }
 
     [Fact]
     public async Task Corrupt_frames_are_detected()
     {
         await using MemoryStream body = new();
-        SnapshotFrames frames = new(body);
+        ArchiveFrames frames = new(body);
         await frames.WriteAsync(new SavedPartReply(1, 0, default, new byte[5], IsLast: false, "any"), default);
         await frames.WriteAsync(new SavedPartReply(1, 1, default, new byte[5], IsLast: true, "any"), default);
         byte[] whole = body.ToArray();
@@ -135,7 +135,7 @@ public sealed class OperatorSnapshotTests : IDisposable
         }
 
         static Task<Exception?> ReadAsync(byte[] bytes) => Record.ExceptionAsync(
-            () => new SnapshotFrames(new MemoryStream(bytes)).ReadAsync(static _ => Task.CompletedTask, null, default));
+            () => new ArchiveFrames(new MemoryStream(bytes)).ReadAsync(static _ => Task.CompletedTask, null, default));
     }
 
     [Fact]
@@ -170,7 +170,7 @@ public sealed class OperatorSnapshotTests : IDisposable
     {
         byte[] archive = await SaveAsync(StateOf(BlobMachine.Noise(Part)));
         FakeOperator cluster = new();
-        ArchiveMeta meta = await SnapshotArchive.ReadAsync(new MemoryStream(archive), Stream.Null, default);
+        ArchiveMeta meta = await ArchiveFormat.ReadAsync(new MemoryStream(archive), Stream.Null, default);
         archive[Part / 2] ^= 1;
         await Assert.ThrowsAsync<InvalidDataException>(
             () => OperatorSnapshot.RestoreAsync(cluster, meta, new MemoryStream(archive), default));

@@ -59,9 +59,9 @@ public sealed class VariableSnapshotTests
     public async Task An_archive_with_a_huge_manifest_is_refused(int bytes, string cause)
     {
         // The manifest has an unknown field in every 16 bytes.
-        byte[] state = [.. SnapshotArchive.Header(), .. new byte[sizeof(int) + bytes]];
-        BinaryPrimitives.WriteInt32LittleEndian(state.AsSpan(SnapshotArchive.HeaderBytes), bytes);
-        for (int at = SnapshotArchive.HeaderBytes + sizeof(int); at + 16 <= state.Length; at += 16)
+        byte[] state = [.. ArchiveFormat.Header(), .. new byte[sizeof(int) + bytes]];
+        BinaryPrimitives.WriteInt32LittleEndian(state.AsSpan(ArchiveFormat.HeaderBytes), bytes);
+        for (int at = ArchiveFormat.HeaderBytes + sizeof(int); at + 16 <= state.Length; at += 16)
         {
             (state[at], state[at + 1], state[at + 2]) = (0xa2, 0x06, 13);
         }
@@ -70,7 +70,7 @@ public sealed class VariableSnapshotTests
         await using MemoryStream archive = new(Archives.Of(Encoding.ASCII.GetBytes(meta), state));
 
         Exception refusal =
-            await Assert.ThrowsAsync<InvalidDataException>(() => SnapshotArchive.ReadAsync(archive, Stream.Null, default));
+            await Assert.ThrowsAsync<InvalidDataException>(() => ArchiveFormat.ReadAsync(archive, Stream.Null, default));
 
         Assert.Contains(cause, refusal.Message, StringComparison.Ordinal);
     }

@@ -124,7 +124,7 @@ internal static class SnapshotCommands
     private static async Task<string?> TrackRestoreAsync(
         HttpResponseMessage response, TransferProgress progress, CancellationToken cancellation)
     {
-        SnapshotFrames frames = new(await response.Content.ReadAsStreamAsync(cancellation));
+        ArchiveFrames frames = new(await response.Content.ReadAsStreamAsync(cancellation));
         return await frames.ReadAsync(onPart: null, (sent, total) => progress.Report("Restoring", sent, total), cancellation);
     }
 

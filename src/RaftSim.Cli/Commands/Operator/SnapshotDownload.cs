@@ -25,7 +25,7 @@ internal sealed class SnapshotDownload(FileStream file, string address, Terminal
             if (OperatorClient.HasFrames(response))
             {
                 await using ArchiveWriter writer = new(file, terminal.Time.GetUtcNow());
-                failure = await new SnapshotFrames(body).ReadAsync(
+                failure = await new ArchiveFrames(body).ReadAsync(
                     async part =>
                     {
                         await writer.AddAsync(part, cancellation);

@@ -28,7 +28,7 @@ internal sealed class StateRebuilder(
     private Phase _phase;
     private ulong _number;
     private int _pendingSteps;
-    private SnapshotRestore? _restore;
+    private SnapshotLoad? _restore;
     private ReplicatedState _replicated = new();
     private LogIndex _replayed;
 
@@ -79,7 +79,7 @@ internal sealed class StateRebuilder(
     /// <summary>Passes a chunk that the store has read to the state machine.</summary>
     public void HandleChunk(ReadOnlyMemory<byte> chunk, bool isLast)
     {
-        SnapshotRestore restore = _restore!;
+        SnapshotLoad restore = _restore!;
         restore.ReadTag = null;
         if (restore.Consume(chunk[SnapshotFormat.ChunkHeaderBytes..]) is { IsEmpty: false } content)
         {

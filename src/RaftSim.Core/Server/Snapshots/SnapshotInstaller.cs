@@ -16,7 +16,7 @@ internal sealed class SnapshotInstaller(
     // The next chunks are read while the state machine loads one.
     private const int PendingStepsMax = 3;
 
-    private SnapshotRestore? _restore;
+    private SnapshotLoad? _restore;
 
     // The number of the step that opens the on-disk state, the start of the log, and the state's last index.
     private ulong _openOpId;
@@ -56,7 +56,7 @@ internal sealed class SnapshotInstaller(
     /// <summary>Begins to restore the stored snapshot.</summary>
     public void Begin()
     {
-        _restore = new SnapshotRestore(identities.NextNumber(), store.Current!.Value);
+        _restore = new SnapshotLoad(identities.NextNumber(), store.Current!.Value);
         apply.Submit(new SnapshotOp(_restore.Number, SnapshotOpKind.BeginRestore));
     }
 
@@ -66,7 +66,7 @@ internal sealed class SnapshotInstaller(
     /// <summary>Passes a chunk that the store has read to the state machine.</summary>
     public void HandleChunk(ReadOnlyMemory<byte> chunk, bool isLast, MonoTime now)
     {
-        SnapshotRestore restore = _restore!;
+        SnapshotLoad restore = _restore!;
         restore.ReadTag = null;
         restore.IsAtEnd = isLast;
         ReadOnlyMemory<byte> content = restore.Consume(chunk[SnapshotFormat.ChunkHeaderBytes..]);
@@ -193,7 +193,7 @@ internal sealed class SnapshotInstaller(
         }
     }
 
-    private void Continue(SnapshotRestore restore, MonoTime now)
+    private void Continue(SnapshotLoad restore, MonoTime now)
     {
         if (restore is { IsAtEnd: true, PendingSteps: 0 })
         {
@@ -206,7 +206,7 @@ internal sealed class SnapshotInstaller(
         }
     }
 
-    private void End(SnapshotRestore restore, MonoTime now)
+    private void End(SnapshotLoad restore, MonoTime now)
     {
         if (restore.Manifest is null)
         {
@@ -238,7 +238,7 @@ internal sealed class SnapshotInstaller(
     }
 
     // Everything submitted from here on is applied after the state machine has switched to the snapshot.
-    private void Install(SnapshotRestore restore, MonoTime now)
+    private void Install(SnapshotLoad restore, MonoTime now)
     {
         LogIndex last = restore.Snapshot.Last.Index;
         _restore = null;
@@ -257,7 +257,7 @@ internal sealed class SnapshotInstaller(
             return;
         }
 
-        SnapshotRestore restore = _restore!;
+        SnapshotLoad restore = _restore!;
         _restore = null;
         applier.Recover(restore.Manifest!, _committingThrough);
         store.DropOld();

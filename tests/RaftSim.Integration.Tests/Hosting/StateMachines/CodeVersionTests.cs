@@ -64,7 +64,7 @@ public sealed class CodeVersionTests
             await using ClientSession session = await new RaftClient(target).OpenSessionAsync().DefaultTimeout();
             await using MemoryStream state = new();
             archive.Position = 0;
-            ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
+            ArchiveMeta meta = await ArchiveFormat.ReadAsync(archive, state, default);
             ErrorReply? error = await OperatorSnapshot.RestoreAsync(target, meta, state, default);
             await session.ApplyAsync(VersionedMachine.Add).DefaultTimeout();
             return error;

@@ -19,7 +19,7 @@ internal sealed class StateStreams(Prng random)
         byte[] saved = Save();
         Restore(saved);
         Assert.Throws<InvariantException>(() => Restore(saved[..random.Within(0, 8)]));
-        using ReplicatedRestore corrupt = new ReplicatedState().BeginRestore(new(new ProbedMachine()));
+        using ReplicatedStateSink corrupt = new ReplicatedState().BeginRestore(new(new ProbedMachine()));
         Assert.Throws<InvariantException>(() => corrupt.Write([255, 255, 255, 255]));
         Assert.True(new ReplicatedState().Capture(new(new ProbedMachine { TakesNone = true }), default, default) is null,
             "a state machine without snapshots is captured");
@@ -131,7 +131,7 @@ internal sealed class StateStreams(Prng random)
     {
         ReplicatedState state = new();
         ProbedMachine probe = new();
-        using (ReplicatedRestore restore = state.BeginRestore(new(probe)))
+        using (ReplicatedStateSink restore = state.BeginRestore(new(probe)))
         {
             foreach (byte[] piece in saved.Chunk(random.OneOf(1, 7, 100)))
             {

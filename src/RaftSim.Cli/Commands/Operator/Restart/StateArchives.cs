@@ -19,7 +19,7 @@ internal sealed class StateArchives(string directory, Terminal terminal)
             Directory.CreateDirectory(directory);
             await SnapshotCommands.SaveToAsync(file, server.Api.Client, isStale: true, terminal, cancellation);
             await using FileStream archive = File.OpenRead(file);
-            await SnapshotArchive.ReadAsync(archive, Stream.Null, cancellation);
+            await ArchiveFormat.ReadAsync(archive, Stream.Null, cancellation);
             return file;
         }
         catch (Exception e) when (e is UsageException or IOException or UnauthorizedAccessException or InvalidDataException)

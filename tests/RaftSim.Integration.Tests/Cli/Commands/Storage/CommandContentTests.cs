@@ -93,7 +93,7 @@ public sealed partial class CommandContentTests : IDisposable
         await using MemoryStream state = new();
         Assert.Null(await OperatorSnapshot.SaveAsync(source, false, archive, DateTimeOffset.UnixEpoch, default));
         archive.Position = 0;
-        ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
+        ArchiveMeta meta = await ArchiveFormat.ReadAsync(archive, state, default);
         await TestBed.ReplyAsync<CommandReply>(target, SumMachine.Add(1));
         Assert.Null(await OperatorSnapshot.RestoreAsync(target, meta, state, default));
     }

@@ -7,14 +7,14 @@ namespace RaftSim.Server;
 /// Restores the whole replicated state from a snapshot, in pieces of any size. <see cref="Write"/> and <see cref="Commit"/> throw
 /// <see cref="InvariantException"/> if the content is corrupt or truncated.
 /// </summary>
-internal sealed class ReplicatedRestore : ISnapshotSink
+internal sealed class ReplicatedStateSink : ISnapshotSink
 {
     private readonly ClusterState _cluster;
     private readonly ISnapshotSink _inner;
     private readonly SnapshotPrefix _prefix;
     private readonly bool _isArchive;
 
-    internal ReplicatedRestore(ClusterState cluster, ISnapshotSink inner, bool isArchive)
+    internal ReplicatedStateSink(ClusterState cluster, ISnapshotSink inner, bool isArchive)
     {
         _cluster = cluster;
         _inner = inner;

@@ -13,7 +13,7 @@ namespace RaftSim.Runtime;
 /// <c>state.bin</c> and <c>SHA256SUMS</c>. docs/internals/STORAGE.md describes the format. It is read as a stream, whatever its
 /// size, and <see cref="ArchiveWriter"/> writes it.
 /// </summary>
-internal static class SnapshotArchive
+internal static class ArchiveFormat
 {
     /// <summary>The version of Nomad's structure. Earlier releases refuse any other.</summary>
     public const int Version = 1;

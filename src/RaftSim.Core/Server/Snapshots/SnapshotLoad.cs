@@ -6,7 +6,7 @@ namespace RaftSim.Server;
 /// <summary>A stored snapshot that is being restored into the state machine, chunk by chunk.</summary>
 /// <param name="number">Identifies its operations in the apply stage.</param>
 /// <param name="snapshot">The snapshot.</param>
-internal sealed class SnapshotRestore(ulong number, in StoredSnapshot snapshot)
+internal sealed class SnapshotLoad(ulong number, in StoredSnapshot snapshot)
 {
     private readonly SnapshotPrefix _prefix = new();
 

@@ -18,7 +18,7 @@ namespace RaftSim.Server;
 // The next snapshot is taken right after the commit.
 
 /// <summary>Proposes the steps by which an operator replaces the replicated state with a saved one.</summary>
-internal sealed class RestoreSteps(
+internal sealed class RestoreProposer(
     ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, ServerOutbox outbox,
     ClientRequests clients, ClusterState state, RestoreProgress restores, Compatibility compatibility, CommandGate gate,
     KeyGate keys, Proposer proposer)

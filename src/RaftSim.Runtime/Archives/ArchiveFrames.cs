@@ -5,9 +5,9 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The kinds of <see cref="SnapshotFrames"/>. The values are part of the wire format, so they must never change.
+/// The kinds of <see cref="ArchiveFrames"/>. The values are part of the wire format, so they must never change.
 /// </summary>
-internal enum FrameKind : byte
+internal enum ArchiveFrameKind : byte
 {
     /// <summary>A saved state starts or restarts. Index and term in 8 bytes each, then the state machine's name.</summary>
     Begin = 1,
@@ -31,7 +31,7 @@ internal enum FrameKind : byte
 /// content, and then the content.
 /// </summary>
 /// <param name="stream">The response body.</param>
-internal sealed class SnapshotFrames(Stream stream)
+internal sealed class ArchiveFrames(Stream stream)
 {
     /// <summary>The media type, including the format version.</summary>
     public const string MediaType = "application/vnd.raftsim.snapshot-frames.v1";
@@ -42,7 +42,7 @@ internal sealed class SnapshotFrames(Stream stream)
     private readonly byte[] _header = new byte[ChecksumOffset + sizeof(uint)];
 
     /// <summary>Writes a frame.</summary>
-    public async Task WriteAsync(FrameKind kind, ReadOnlyMemory<byte> content, CancellationToken cancellation)
+    public async Task WriteAsync(ArchiveFrameKind kind, ReadOnlyMemory<byte> content, CancellationToken cancellation)
     {
         _header[0] = (byte)kind;
         BinaryPrimitives.WriteInt32LittleEndian(_header.AsSpan(1), content.Length);
@@ -57,15 +57,16 @@ internal sealed class SnapshotFrames(Stream stream)
         if (part.Part == 0)
         {
             byte[] begin = [.. Pair(part.Last.Index.Value, part.Last.Term.Value), .. Encoding.UTF8.GetBytes(part.StateMachine)];
-            await WriteAsync(FrameKind.Begin, begin, cancellation).ConfigureAwait(false);
+            await WriteAsync(ArchiveFrameKind.Begin, begin, cancellation).ConfigureAwait(false);
         }
 
-        await WriteAsync(part.IsLast ? FrameKind.End : FrameKind.Part, part.Content, cancellation).ConfigureAwait(false);
+        await WriteAsync(part.IsLast ? ArchiveFrameKind.End : ArchiveFrameKind.Part, part.Content, cancellation)
+            .ConfigureAwait(false);
     }
 
     /// <summary>Writes the progress of a restore.</summary>
     public Task WriteProgressAsync(long sent, long total, CancellationToken cancellation) =>
-        WriteAsync(FrameKind.Progress, Pair((ulong)sent, (ulong)total), cancellation);
+        WriteAsync(ArchiveFrameKind.Progress, Pair((ulong)sent, (ulong)total), cancellation);
 
     /// <summary>
     /// Reads to the end. Returns the server's reason for a failure, or <see langword="null"/> for success. Throws
@@ -81,29 +82,29 @@ internal sealed class SnapshotFrames(Stream stream)
         SavedPartReply? next = null;
         while (true)
         {
-            (FrameKind kind, byte[] content) = await ReadFrameAsync(cancellation).ConfigureAwait(false);
+            (ArchiveFrameKind kind, byte[] content) = await ReadFrameAsync(cancellation).ConfigureAwait(false);
             switch (kind)
             {
-                case FrameKind.Failure:
+                case ArchiveFrameKind.Failure:
                     return Encoding.UTF8.GetString(content);
-                case FrameKind.Begin when content.Length >= PairBytes:
+                case ArchiveFrameKind.Begin when content.Length >= PairBytes:
                     LogPosition last = new(new(NumberIn(content, 0)), new(NumberIn(content, 1)));
                     next = new(0, 0, last, default, IsLast: false, Encoding.UTF8.GetString(content.AsSpan(PairBytes)));
                     break;
-                case FrameKind.Part or FrameKind.End when onPart is not null && next is not null:
-                    await onPart(next with { Content = content, IsLast = kind == FrameKind.End }).ConfigureAwait(false);
+                case ArchiveFrameKind.Part or ArchiveFrameKind.End when onPart is not null && next is not null:
+                    await onPart(next with { Content = content, IsLast = kind == ArchiveFrameKind.End }).ConfigureAwait(false);
                     next = next with { Part = next.Part + 1 };
                     break;
-                case FrameKind.Progress when content.Length == PairBytes:
+                case ArchiveFrameKind.Progress when content.Length == PairBytes:
                     onProgress?.Invoke((long)NumberIn(content, 0), (long)NumberIn(content, 1));
                     break;
-                case FrameKind.End when onPart is null:
+                case ArchiveFrameKind.End when onPart is null:
                     break;
                 default:
                     throw Corrupt();
             }
 
-            if (kind == FrameKind.End)
+            if (kind == ArchiveFrameKind.End)
             {
                 return null;
             }
@@ -126,14 +127,14 @@ internal sealed class SnapshotFrames(Stream stream)
     private uint ChecksumOf(ReadOnlySpan<byte> content) =>
         Crc32C.Compute(content, Crc32C.Compute(_header.AsSpan(..ChecksumOffset)));
 
-    private async Task<(FrameKind Kind, byte[] Content)> ReadFrameAsync(CancellationToken cancellation)
+    private async Task<(ArchiveFrameKind Kind, byte[] Content)> ReadFrameAsync(CancellationToken cancellation)
     {
         await stream.ReadExactlyAsync(_header, cancellation).ConfigureAwait(false);
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(_header.AsSpan(1));
         byte[] content = length <= Limits.MessageBytesMax ? GC.AllocateUninitializedArray<byte>((int)length) : throw Corrupt();
         await stream.ReadExactlyAsync(content, cancellation).ConfigureAwait(false);
         return ChecksumOf(content) == BinaryPrimitives.ReadUInt32LittleEndian(_header.AsSpan(ChecksumOffset))
-            ? ((FrameKind)_header[0], content)
+            ? ((ArchiveFrameKind)_header[0], content)
             : throw Corrupt();
     }
 }

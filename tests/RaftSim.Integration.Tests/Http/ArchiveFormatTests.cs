@@ -4,7 +4,7 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Http;
 
 /// <summary>Tests archives of the replicated state. A corrupted or foreign archive must not reach any server.</summary>
-public sealed class SnapshotArchiveTests
+public sealed class ArchiveFormatTests
 {
     private const string Path = "/v1/operator/snapshot";
 
