@@ -50,7 +50,7 @@ internal sealed class SnapshotApi(ApiPipeline api)
         {
             return FramedResponse(async frames =>
             {
-                ErrorReply? error = await OperatorSnapshot
+                ErrorReply? error = await ArchiveSave
                     .ExportAsync(request.Server, isStale, part => frames.WriteAsync(part, aborted), aborted)
                     .ConfigureAwait(false);
                 return error is null ? null : Failed(ErrorText.Of(error));
@@ -61,7 +61,7 @@ internal sealed class SnapshotApi(ApiPipeline api)
         request.Context.Response.RegisterForDisposeAsync(archive);
         try
         {
-            ErrorReply? problem = await OperatorSnapshot
+            ErrorReply? problem = await ArchiveSave
                 .SaveAsync(request.Server, isStale, archive, TimeProvider.System.GetUtcNow(), aborted).ConfigureAwait(false);
             if (problem is not null)
             {
@@ -168,7 +168,7 @@ internal sealed class SnapshotApi(ApiPipeline api)
     {
         try
         {
-            return await OperatorSnapshot
+            return await ArchiveRestore
                 .RestoreAsync(request.Server, meta, archive, request.Context.RequestAborted, onProgress)
                     .ConfigureAwait(false) switch
             {

@@ -173,7 +173,7 @@ public sealed class OperatorSnapshotTests : IDisposable
         ArchiveMeta meta = await ArchiveFormat.ReadAsync(new MemoryStream(archive), Stream.Null, default);
         archive[Part / 2] ^= 1;
         await Assert.ThrowsAsync<InvalidDataException>(
-            () => OperatorSnapshot.RestoreAsync(cluster, meta, new MemoryStream(archive), default));
+            () => ArchiveRestore.RestoreAsync(cluster, meta, new MemoryStream(archive), default));
         Assert.DoesNotContain(cluster.Requests, request => request is RestoreSnapshotRequest { Step.Verb: RestoreVerb.Commit });
         Assert.Equal(RestoreVerb.Abandon, cluster.Requests.OfType<RestoreSnapshotRequest>().Last().Step.Verb);
     }

@@ -1,5 +1,22 @@
 namespace RaftSim.Server;
 
+// A restore replaces the replicated state with that of an operator's archive. The client (ArchiveRestore, in RaftSim.Runtime)
+// validates the archive, and sends one request for each step. The leader turns each into a command in the log (RestoreProposer,
+// which has the safety argument). Every server then checks the order of the committed steps (LogRestore), and passes them to its
+// state machine (StateMachineRestore).
+//
+// 1. Begin. The leader first checks that every server has the disk space (RestoreSpace). The index of the entry is the id of the
+//    restore. From here on, no server takes a snapshot.
+// 2. Write, once for each part. LogRestore keeps the manifest at the start of the state. The rest goes to a sink of the state
+//    machine, whose own state stays as it is.
+// 3. Verify. Each server's state machine checks what it has received, and RestoreProgress keeps the verdict.
+// 4. Commit. The leader proposes it once its own state machine and those of the followers have accepted the state (RestorePoll,
+//    RestoreStatus). For an archive of another cluster, it raises the indexes that clients see (ClientIndexes). At this entry,
+//    every server replaces the built-in state (ReplicatedState.ApplyRestore) and that of its state machine.
+//
+// Before the commit, a restore ends without effect at Abandon, at another Begin, or at the first entry of a later term. The
+// client sends Abandon after an error, and the leader proposes it if the client is idle.
+
 /// <summary>The steps of a restore. The values are persisted, so they must never change; new ones may be added.</summary>
 public enum RestoreVerb : byte
 {

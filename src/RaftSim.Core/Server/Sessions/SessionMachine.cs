@@ -16,10 +16,6 @@ internal sealed class SessionMachine(IStateMachine machine)
     private readonly ArrayBufferWriter<byte> _result = new();
     private readonly EventCollector _events = new();
     private readonly AddedMachineAdapter? _adapter = AddedMachineAdapter.Of(machine);
-
-    // An operator's restore through the log, and why this state machine cannot accept it.
-    private SessionSink? _restoreSink;
-    private string? _restoreError;
     private (bool IsKnown, TimeSpan? Time) _wakeAt;
 
     /// <summary>The user's state machine.</summary>
@@ -29,6 +25,13 @@ internal sealed class SessionMachine(IStateMachine machine)
 
     /// <summary>Stores the state, if it is on disk; otherwise <see langword="null"/>.</summary>
     internal DiskMachine? Disk => field ??= Inner is IDiskStateMachine disk ? new(disk, _sessions, _keys, Checksums) : null;
+
+    /// <summary>
+    /// Applies the steps of an operator's restore. Client sessions stay as they are: they refer to entries of the current log, so
+    /// a retried command is still not applied twice. Idempotency keys belong to the state, and are replaced with it.
+    /// </summary>
+    internal StateMachineRestore Restore =>
+        field ??= new(Inner, Disk, isAddedLater: _adapter is not null, () => BeginRestore(sessions: null));
 
     /// <summary>The number of open sessions.</summary>
     public int SessionCount => _sessions.Count;
@@ -111,7 +114,7 @@ internal sealed class SessionMachine(IStateMachine machine)
         _keys.Advance(entry.ClusterTime);
         if (entry.Restore is not null)
         {
-            return Restore(entry, entry.Restore.Verb);
+            return Restore.Apply(entry, entry.Restore);
         }
 
         if (entry.Session is not null && _sessions.Apply(entry.Index, entry.Session) is { } sessionResult)
@@ -181,35 +184,6 @@ internal sealed class SessionMachine(IStateMachine machine)
     /// <summary>Begins to restore a captured state.</summary>
     public ISnapshotSink BeginRestore() => BeginRestore(_sessions);
 
-    /// <summary>
-    /// Records that the state machine cannot accept a step before the commit. The leader then refuses the restore.
-    /// If it is committed anyway, this server stops.
-    /// </summary>
-    internal ApplyResult RejectRestore(LogIndex index, string error)
-    {
-        _restoreError ??= error;
-        return new ApplyResult(index, Encoding.UTF8.GetBytes(_restoreError), ApplyOutcome.RestoreRefused);
-    }
-
-    /// <summary>
-    /// Detaches the sink of a rejected restore, with the data received so far. The caller must dispose the returned object.
-    /// </summary>
-    internal IDisposable? TakeRejectedSink()
-    {
-        ISnapshotSink? taken = _restoreSink;
-        _restoreSink = null;
-        return taken;
-    }
-
-    /// <summary>Aborts the restore in progress, if any. The caller must dispose the returned object.</summary>
-    internal IDisposable? TakeRestore()
-    {
-        ISnapshotSink? taken = _restoreSink;
-        _restoreSink = null;
-        _restoreError = null;
-        return taken;
-    }
-
     /// <summary>Commits a snapshot that <see cref="BeginRestore()"/> has received.</summary>
     internal void Commit(ISnapshotSink sink, in SnapshotOp op)
     {
@@ -225,47 +199,4 @@ internal sealed class SessionMachine(IStateMachine machine)
         InvalidateWakeAt);
 
     private ISnapshotSink BeginRestoreInMemory() => _adapter?.BeginRestore() ?? Inner.BeginRestore();
-
-    // Client sessions stay as they are. They refer to entries of the current log, so a retried command is still not applied
-    // twice. Idempotency keys belong to the state, and are replaced with it.
-    private ApplyResult Restore(in AppliedEntry entry, RestoreVerb verb)
-    {
-        switch (verb)
-        {
-            case RestoreVerb.Begin:
-                TakeRestore()?.Dispose();
-                _restoreSink = BeginRestore(null);
-                string name = Encoding.UTF8.GetString(entry.Payload.Span);
-                bool predatesMachine = _adapter is not null && name is NoStateMachine.Name;
-                if (!string.Equals(name, Inner.SnapshotName, StringComparison.Ordinal) && !predatesMachine)
-                {
-                    return new ApplyResult(
-                        entry.Index,
-                        Encoding.UTF8.GetBytes($"the state belongs to {name}, but this cluster runs {Inner.SnapshotName}"),
-                        ApplyOutcome.RestoreRefused);
-                }
-
-                break;
-            case RestoreVerb.Abandon:
-                TakeRestore()?.Dispose();
-                break;
-            case RestoreVerb.Commit:
-                Invariant.Require(
-                    _restoreError is null && _restoreSink is not null, _restoreError ?? "a restore must be in progress");
-                _restoreSink.Commit(Disk, entry.Restore!.Checkpoint);
-                TakeRestore()!.Dispose();
-                Inner.Restored(entry.Index + entry.RestoreIndexOffset, RestoreReason.Operator);
-                break;
-            case RestoreVerb.Write or RestoreVerb.Verify when _restoreError is not null:
-                return RejectRestore(entry.Index, _restoreError);
-            case RestoreVerb.Write:
-                _restoreSink!.Write(entry.Payload.Span);
-                break;
-            default:
-                _restoreSink!.Verify();
-                break;
-        }
-
-        return new ApplyResult(entry.Index, default);
-    }
 }

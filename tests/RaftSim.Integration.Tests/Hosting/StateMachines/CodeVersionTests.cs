@@ -52,7 +52,7 @@ public sealed class CodeVersionTests
         {
             await using ClientSession session = await new RaftClient(source).OpenSessionAsync().DefaultTimeout();
             await session.ApplyAsync(VersionedMachine.Twice).DefaultTimeout();
-            Assert.Null(await OperatorSnapshot.SaveAsync(source, false, archive, DateTimeOffset.UnixEpoch, default));
+            Assert.Null(await ArchiveSave.SaveAsync(source, false, archive, DateTimeOffset.UnixEpoch, default));
         }
 
         Assert.Contains("the saved state requires version 2", (await RestoreAsync(1))?.Text, StringComparison.Ordinal);
@@ -65,7 +65,7 @@ public sealed class CodeVersionTests
             await using MemoryStream state = new();
             archive.Position = 0;
             ArchiveMeta meta = await ArchiveFormat.ReadAsync(archive, state, default);
-            ErrorReply? error = await OperatorSnapshot.RestoreAsync(target, meta, state, default);
+            ErrorReply? error = await ArchiveRestore.RestoreAsync(target, meta, state, default);
             await session.ApplyAsync(VersionedMachine.Add).DefaultTimeout();
             return error;
         }

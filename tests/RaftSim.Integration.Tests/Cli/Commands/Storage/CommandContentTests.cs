@@ -91,11 +91,11 @@ public sealed partial class CommandContentTests : IDisposable
         await TestBed.AddAsync(source, 30);
         await using MemoryStream archive = new();
         await using MemoryStream state = new();
-        Assert.Null(await OperatorSnapshot.SaveAsync(source, false, archive, DateTimeOffset.UnixEpoch, default));
+        Assert.Null(await ArchiveSave.SaveAsync(source, false, archive, DateTimeOffset.UnixEpoch, default));
         archive.Position = 0;
         ArchiveMeta meta = await ArchiveFormat.ReadAsync(archive, state, default);
         await TestBed.ReplyAsync<CommandReply>(target, SumMachine.Add(1));
-        Assert.Null(await OperatorSnapshot.RestoreAsync(target, meta, state, default));
+        Assert.Null(await ArchiveRestore.RestoreAsync(target, meta, state, default));
     }
 
     private async Task<string> InspectAsync(string data, string entries, params string[] options) => (await InProcess.EndAsync(
