@@ -7,7 +7,7 @@ namespace RaftSim.Variables;
 /// <param name="Format">The format version.</param>
 /// <param name="Index">The index of the last change.</param>
 /// <param name="Count">The number of variables that follow.</param>
-internal sealed record SnapshotHeader(int Format, ulong Index, int Count);
+internal sealed record VariableSnapshotHeader(int Format, ulong Index, int Count);
 
 /// <summary>Saves and loads a table as lines of JSON: a header, and then the variables. It buffers one line at a time.</summary>
 internal static class VariableSnapshot
@@ -29,7 +29,7 @@ internal static class VariableSnapshot
 
     private static IEnumerable<byte[]> LinesOf(VariableTable table) => table.Entries
         .Select(static entry => LineOf(entry.Variable))
-        .Prepend(LineOf(new SnapshotHeader(Format, table.Index, table.Entries.Count)));
+        .Prepend(LineOf(new VariableSnapshotHeader(Format, table.Index, table.Entries.Count)));
 
     private static byte[] LineOf<T>(T value) => [.. VariableJson.ToBytes(value), LineEnd];
 
@@ -56,7 +56,7 @@ internal static class VariableSnapshot
     private sealed class Sink(Action<VariableTable> commit) : ISnapshotSink
     {
         private readonly ArrayBufferWriter<byte> _line = new();
-        private SnapshotHeader? _header;
+        private VariableSnapshotHeader? _header;
         private VariableTable _table = VariableTable.Empty;
 
         public void Write(ReadOnlySpan<byte> bytes)
@@ -99,7 +99,7 @@ internal static class VariableSnapshot
         {
             if (_header is null)
             {
-                _header = VariableJson.Serializer.Read<SnapshotHeader?>(line) is { Format: Format } header
+                _header = VariableJson.Serializer.Read<VariableSnapshotHeader?>(line) is { Format: Format } header
                     ? header
                     : throw new InvalidDataException($"the saved variables are not in format {Format}, which this version reads");
                 return;

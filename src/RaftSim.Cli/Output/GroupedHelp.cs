@@ -91,7 +91,7 @@ internal sealed class GroupedHelp(Terminal terminal) : SynchronousCommandLineAct
 
     private static IReadOnlyList<Setting> SettingsOf(Command command) => command.Name switch
     {
-        Commands.ClusterCommand.Name => KnownSettings.OfCluster,
+        Commands.LocalClusterCommand.Name => KnownSettings.OfCluster,
         Commands.ServerCommand.Name => KnownSettings.OfServer,
         _ => [],
     };

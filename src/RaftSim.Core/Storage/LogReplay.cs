@@ -96,7 +96,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
 
     private string? ApplyBatch(ReadOnlySpan<byte> body)
     {
-        BodyReader reader = new(body);
+        FrameBodyReader reader = new(body);
         FrameBuffer.Parts parts = (FrameBuffer.Parts)reader.Byte();
         const FrameBuffer.Parts knownParts = FrameBuffer.Parts.Cluster | FrameBuffer.Parts.HardState
             | FrameBuffer.Parts.RestartAt | FrameBuffer.Parts.TruncateFrom | FrameBuffer.Parts.Entries
@@ -183,7 +183,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
     private LogPosition PositionAt(LogIndex index) =>
         new(index, _outline?.TermAt(index) ?? _entries[(int)(index - _start.Index) - 1].Term);
 
-    private string? ApplyEntries(ref BodyReader reader)
+    private string? ApplyEntries(ref FrameBodyReader reader)
     {
         int count = reader.Int32();
         LogIndex first = new(reader.UInt64());

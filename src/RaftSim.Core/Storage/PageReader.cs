@@ -55,7 +55,7 @@ internal sealed class PageReader(long pageBytesMax)
 
             if (header.Kind == FrameKind.Batch)
             {
-                DecodeEntries(new BodyReader(rest.Slice(LogFormat.FrameHeaderBytes, header.BodyLength)));
+                DecodeEntries(new FrameBodyReader(rest.Slice(LogFormat.FrameHeaderBytes, header.BodyLength)));
             }
 
             at += LogFormat.FrameBytes(header.BodyLength);
@@ -82,7 +82,7 @@ internal sealed class PageReader(long pageBytesMax)
     }
 
     // The content of the frame is valid: this process wrote it, or validated it at startup.
-    private void DecodeEntries(BodyReader reader)
+    private void DecodeEntries(FrameBodyReader reader)
     {
         var parts = (FrameBuffer.Parts)reader.Byte();
         if (!parts.HasFlag(FrameBuffer.Parts.Entries))

@@ -31,7 +31,7 @@ internal readonly record struct EngineState(MemberList Members, long MembersVers
     /// <summary>Decodes a state. Throws <see cref="ServerFailedException"/> if it has another format.</summary>
     public static EngineState Decode(byte[] bytes)
     {
-        BodyReader reader = new(bytes);
+        FrameBodyReader reader = new(bytes);
         byte format = reader.Byte();
         if (format != Format)
         {

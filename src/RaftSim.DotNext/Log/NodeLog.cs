@@ -19,7 +19,7 @@ internal sealed partial class NodeLog
     private readonly Lock _gate = new();
     private readonly RaftOptions _options;
     private readonly RaftLog _log;
-    private readonly Durability _durability;
+    private readonly DurabilityTracker _durability;
     private readonly Action _wake;
 
     // The indexes of DotNext's internal entries after the commit index.

@@ -29,7 +29,7 @@ internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider tim
 
     private readonly Lock _gate = new();
     private readonly ClusterHistory _history = new();
-    private readonly MemberChangeTracker _members = new();
+    private readonly ConfigurationChangeTracker _members = new();
     private readonly LeaderChangeTracker _leader = new();
     private TaskCompletionSource<Observation> _next = NewCompletion();
     private TaskCompletionSource _pollRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);

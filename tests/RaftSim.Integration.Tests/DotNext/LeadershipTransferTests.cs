@@ -202,7 +202,7 @@ public sealed class LeadershipTransferTests
         CommittedConfiguration committed = new(EngineHost.DiskOf(1));
         committed.Adopt(new(9), EngineHost.ConfigurationOf(voters: 2).Payload);
         MonoTime now = cluster.Now;
-        Leadership leadership = new(cluster.Leader.Node, committed, cluster.Leader.Engine.Term, cluster[1].Host.StartAt(0), now);
+        LeaderTerm leadership = new(cluster.Leader.Node, committed, cluster.Leader.Engine.Term, cluster[1].Host.StartAt(0), now);
         Assert.False(leadership.TryStepDown(now));
 
         leadership.BeginTransfer(cluster[2].Id, now);

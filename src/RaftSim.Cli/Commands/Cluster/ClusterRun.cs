@@ -110,7 +110,7 @@ internal sealed class ClusterRun : IAsyncDisposable
     public void Begin(ReloadHandler reload)
     {
         Events.Begin();
-        reload.Register(ClusterCommand.Name, Events, _certificates, _access);
+        reload.Register(LocalClusterCommand.Name, Events, _certificates, _access);
     }
 
     /// <summary>Stops the Raft servers first, which completes the requests that the web servers are waiting for.</summary>

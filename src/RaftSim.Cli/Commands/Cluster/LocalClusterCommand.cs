@@ -8,7 +8,7 @@ using Spectre.Console;
 namespace RaftSim.Cli.Commands;
 
 /// <summary><c>raftsim cluster</c>: several servers in this process, for trying things out.</summary>
-internal static class ClusterCommand
+internal static class LocalClusterCommand
 {
     /// <summary>The name of the command.</summary>
     public const string Name = "cluster";

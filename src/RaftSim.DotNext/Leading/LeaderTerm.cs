@@ -12,7 +12,7 @@ namespace RaftSim.DotNext;
 /// <param name="term">The term.</param>
 /// <param name="start">The identity and the settings of this server.</param>
 /// <param name="electedAt">The current time.</param>
-internal sealed class Leadership(
+internal sealed class LeaderTerm(
     DotNextNode node, CommittedConfiguration committed, Term term, ConsensusStart start, MonoTime electedAt)
 {
     // Connecting, a pre-vote and a vote take five round trips, and the target has its short timeout for one election timeout.

@@ -7,7 +7,7 @@ namespace RaftSim.Raft;
 /// Tracks which part of this server's state is durable, which part is being written, and which part still has to be issued for
 /// writing. Batches are numbered from 1 and become durable in order.
 /// </summary>
-internal sealed class Durability(LogIndex recoveredLast)
+internal sealed class DurabilityTracker(LogIndex recoveredLast)
 {
     // A batch is written as one frame of the log. Half of the frame limit leaves room for the non-payload overhead.
     private const long BatchBytesMax = Limits.LogFrameBytesMax / 2;

@@ -3,7 +3,7 @@ namespace RaftSim.Http.Ui;
 /// <summary>
 /// Records which servers join the Raft configuration and leave it, whatever the cause: autopilot reports only its own changes.
 /// </summary>
-internal sealed class MemberChangeTracker
+internal sealed class ConfigurationChangeTracker
 {
     private const int RemovedMax = 20;
 

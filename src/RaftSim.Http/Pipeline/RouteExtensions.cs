@@ -7,7 +7,7 @@ using RaftSim.Http.Access;
 namespace RaftSim.Http;
 
 /// <summary>Maps paths to their handlers. Every path must declare the permissions that it requires.</summary>
-internal static class Routes
+internal static class RouteExtensions
 {
     /// <summary>
     /// Maps a path for every method. Handlers check the method themselves, because routing would respond to an unsupported one

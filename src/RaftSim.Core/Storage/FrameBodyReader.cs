@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace RaftSim.Storage;
 
 /// <summary>Reads the values in the body of a frame. Past the end it returns zeros and sets <see cref="IsOverrun"/>.</summary>
-internal ref struct BodyReader(ReadOnlySpan<byte> body)
+internal ref struct FrameBodyReader(ReadOnlySpan<byte> body)
 {
     private ReadOnlySpan<byte> _remaining = body;
 

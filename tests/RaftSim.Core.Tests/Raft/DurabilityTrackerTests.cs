@@ -6,12 +6,12 @@ namespace RaftSim.Core.Tests.Raft;
 /// Which entries are on disk, which are being written, and which messages depend on them. Dissertation figure 3.1 and
 /// §10.2.1.
 /// </summary>
-public sealed class DurabilityTests
+public sealed class DurabilityTrackerTests
 {
     [Fact]
     public void A_completion_covers_all_earlier_batches_and_never_goes_back()
     {
-        var durability = new Durability(new LogIndex(3));
+        var durability = new DurabilityTracker(new LogIndex(3));
         for (ulong last = 4; last <= 6; last++)
         {
             Assert.Equal(last - 3, durability.Issue(new LogIndex(last)));
@@ -29,7 +29,7 @@ public sealed class DurabilityTests
     [Fact]
     public void A_completion_of_overwritten_entries_is_ignored()
     {
-        var durability = new Durability(new LogIndex(1));
+        var durability = new DurabilityTracker(new LogIndex(1));
         durability.Issue(new LogIndex(5));
         durability.Truncated(new LogIndex(3));
         Assert.Equal(3UL, durability.TruncateFrom?.Value);
@@ -45,7 +45,7 @@ public sealed class DurabilityTests
     [Fact]
     public void Unwritten_entries_are_dropped_without_a_truncation()
     {
-        var durability = new Durability(new LogIndex(3));
+        var durability = new DurabilityTracker(new LogIndex(3));
         durability.Truncated(new LogIndex(4));
         Assert.Null(durability.TruncateFrom);
 
@@ -59,7 +59,7 @@ public sealed class DurabilityTests
     [Fact]
     public void Messages_wait_for_the_batch_that_they_depend_on()
     {
-        var durability = new Durability(new LogIndex(3));
+        var durability = new DurabilityTracker(new LogIndex(3));
         Assert.Equal((0UL, 0UL), (durability.HardStateBarrier, durability.EntriesBarrier(new LogIndex(3))));
 
         durability.HardStateChanged();
@@ -88,7 +88,7 @@ public sealed class DurabilityTests
     [Fact]
     public void Any_number_of_batches_may_be_in_progress()
     {
-        var durability = new Durability(LogIndex.Zero);
+        var durability = new DurabilityTracker(LogIndex.Zero);
         for (ulong i = 1; i <= 100; i++)
         {
             durability.Issue(new LogIndex(i));
