@@ -49,7 +49,7 @@ internal static class AutopilotMap
         Restore = request.Restore.Value,
         Availability = request.Availability is { } query ? AvailabilityMap.To(query) : null,
         Roster = request.Roster is { } delta ? RosterMap.To(delta) : null,
-        Judged = request.Verdict is { } verdict ? ChecksumMap.To(verdict.Sample) : null,
+        Evaluated = request.Verdict is { } verdict ? ChecksumMap.To(verdict.Sample) : null,
         Divergence = ChecksumMap.To(request.Verdict?.Divergence ?? default),
     };
 
@@ -58,7 +58,7 @@ internal static class AutopilotMap
         Restore = new(request.Restore),
         Availability = request.Availability is { } query ? AvailabilityMap.From(query) : null,
         Roster = request.Roster is { } delta ? RosterMap.From(delta) : null,
-        Verdict = request.Judged is { } sample ? new(ChecksumMap.From(sample), ChecksumMap.From(request.Divergence)) : null,
+        Verdict = request.Evaluated is { } sample ? new(ChecksumMap.From(sample), ChecksumMap.From(request.Divergence)) : null,
     };
 
     public static Proto.StatsReply To(StatsReply reply) => new()

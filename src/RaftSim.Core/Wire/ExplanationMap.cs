@@ -55,7 +55,7 @@ internal static class ExplanationMap
         };
     }
 
-    private static Proto.CommitFigures To(CommitStats commits) => new()
+    private static Proto.CommitStats To(CommitStats commits) => new()
     {
         Span = commits.Window.Nanos,
         Count = commits.Count,
@@ -63,7 +63,7 @@ internal static class ExplanationMap
         Longest = commits.MaxLatency.Nanos,
     };
 
-    private static CommitStats From(Proto.CommitFigures commits) =>
+    private static CommitStats From(Proto.CommitStats commits) =>
         new(new(commits.Span), commits.Count, new(commits.Total), new(commits.Longest));
 
     private static Proto.ServerExplanation To(ServerExplanation server) => new()

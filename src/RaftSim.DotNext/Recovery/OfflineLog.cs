@@ -55,7 +55,7 @@ internal sealed class OfflineLog
         if (Contents.Problem is var (index, rule))
         {
             throw new ServerFailedException(legacy is null
-                ? $"{EngineMarker.ServerDirectory}/{server.DamageAt(index, rule)}"
+                ? $"{EngineMarker.ServerDirectory}/{server.CorruptionAt(index, rule)}"
                 : $"entry {index} of the log in {legacy.LogPath}: {rule}");
         }
 

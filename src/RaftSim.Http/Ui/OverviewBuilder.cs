@@ -122,7 +122,8 @@ internal static class OverviewBuilder
 
     private static string CauseOf(AutopilotServerState server, AutopilotState cluster, AutopilotConfig settings) =>
         cluster.Find(cluster.Leader)?.Stats is { } leaderStats
-            ? AutopilotEngine.Judge(server.Server.NodeStatus, server.Stats, leaderStats.LastTerm, leaderStats.LastIndex, settings)
+            ? AutopilotEngine.CheckHealth(
+                server.Server.NodeStatus, server.Stats, leaderStats.LastTerm, leaderStats.LastIndex, settings)
                 .ToString()
             : "";
 

@@ -52,7 +52,7 @@ internal sealed partial class LeaderJobRunner(
         Task ended = Task.Delay(Timeout.InfiniteTimeSpan, time, holder.Token);
 
         // If the inbox is closed, the server has stopped, and the stopping token is about to be cancelled.
-        inbox.TryPost(ServerInput.TenureWanted(holder));
+        inbox.TryPost(ServerInput.LeadershipSessionRequested(holder));
         await Task.WhenAny(holder.Started, ended).ConfigureAwait(false);
         if (!holder.Revalidate())
         {

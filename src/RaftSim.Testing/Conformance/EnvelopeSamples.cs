@@ -149,7 +149,7 @@ internal sealed class EnvelopeSamples
         Met = List(() => new PeerIdentity(Address(), Id(), Disk())),
         WantsAnswer = Maybe(),
         AddedAt = Index(),
-        TwinAt = Maybe() ? Address() : default,
+        CloneAddress = Maybe() ? Address() : default,
         ConfiguredAddress = Maybe() ? Address() : default,
         Intent = Pick(Enum.GetValues<JoinIntent>()),
         AskedAt = Maybe() ? Address() : default,

@@ -26,7 +26,7 @@ public sealed class AutopilotEngineTests
         var stats = new ServerStats(Duration.Zero, new(term), new(index));
         Assert.Equal(
             HealthVerdict.NoReference,
-            AutopilotEngine.Judge(NodeStatus.Alive, in stats, new(term), new(index), AutopilotConfig.Default));
+            AutopilotEngine.CheckHealth(NodeStatus.Alive, in stats, new(term), new(index), AutopilotConfig.Default));
     }
 
     // A cluster without servers is healthy (raft-autopilot, state).

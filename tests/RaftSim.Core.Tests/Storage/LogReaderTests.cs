@@ -81,12 +81,12 @@ public sealed class LogReaderTests
         LogReading reading = StoredLogs.Read(StoredLogs.OfThreeSegments());
 
         const long batch = 1024;
-        Assert.Equal(new(new(First), batch, "entry 1: x"), reading.DamageAt(new(1), "x"));
-        Assert.Equal(new(new(First), batch, "entry 2: x"), reading.DamageAt(new(2), "x"));
-        LogDamage third = reading.DamageAt(new(3), "x");
+        Assert.Equal(new(new(First), batch, "entry 1: x"), reading.CorruptionAt(new(1), "x"));
+        Assert.Equal(new(new(First), batch, "entry 2: x"), reading.CorruptionAt(new(2), "x"));
+        LogDamage third = reading.CorruptionAt(new(3), "x");
         Assert.Equal(First, third.File.Name);
         Assert.True(third.Offset > batch);
-        Assert.Equal(Third, reading.DamageAt(new(10), "x").File.Name);
+        Assert.Equal(Third, reading.CorruptionAt(new(10), "x").File.Name);
     }
 
     [Fact]

@@ -116,7 +116,7 @@ public sealed class SnapshotFaultTests
                         continue;
                     }
 
-                    Assert.Equal(SnapshotStoreEventKind.Damaged, read.Kind);
+                    Assert.Equal(SnapshotStoreEventKind.Corrupt, read.Kind);
                     Assert.StartsWith($"{FileOf5}, offset {start}: ", read.Text, StringComparison.Ordinal);
                     Assert.Contains($"chunk {chunk}", read.Text, StringComparison.Ordinal);
                 }
@@ -135,7 +135,7 @@ public sealed class SnapshotFaultTests
 
             SnapshotStoreEvent read = SnapshotRig.Opened(disk).Read((ulong)broken);
 
-            Assert.Equal(SnapshotStoreEventKind.Damaged, read.Kind);
+            Assert.Equal(SnapshotStoreEventKind.Corrupt, read.Kind);
             Assert.Contains($"chunk {broken}", read.Text, StringComparison.Ordinal);
         }
     }

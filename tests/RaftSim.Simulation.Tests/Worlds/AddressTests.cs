@@ -183,7 +183,7 @@ public sealed class AddressTests
         bool isReported = false;
         world.Network.Rule = (_, _, envelope) =>
         {
-            isReported |= envelope.Message.Body is Announcement { TwinAt.IsNone: false };
+            isReported |= envelope.Message.Body is Announcement { CloneAddress.IsNone: false };
             return Verdict.Keep;
         };
 

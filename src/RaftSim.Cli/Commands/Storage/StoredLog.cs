@@ -90,7 +90,7 @@ internal sealed class StoredLog
 
         LogContents contents = Replay(reading);
         return contents.Problem is { } problem
-            ? throw Corrupted(reading.DamageAt(problem.Index, problem.Rule))
+            ? throw Corrupted(reading.CorruptionAt(problem.Index, problem.Rule))
             : (reading, contents);
     }
 

@@ -198,7 +198,7 @@ internal sealed class Snapshots
             case SnapshotStoreEventKind.Read:
                 Sender.SendChunk(storeEvent.Tag, storeEvent.Chunk);
                 break;
-            case SnapshotStoreEventKind.Damaged when !_installer.OwnsRead(storeEvent.Tag) && !_rebuilder.OwnsRead(storeEvent.Tag):
+            case SnapshotStoreEventKind.Corrupt when !_installer.OwnsRead(storeEvent.Tag) && !_rebuilder.OwnsRead(storeEvent.Tag):
                 // The state itself is intact.
                 Sender.SendChunk(storeEvent.Tag, default);
                 Sender.StopServing();
@@ -206,8 +206,8 @@ internal sealed class Snapshots
                 _events.Raise(ServerEventKind.Snapshot, new(EventAction.ReadSnapshot, EventPhase.Failed),
                     $"{storeEvent.Text}; another snapshot will take its place");
                 break;
-            case SnapshotStoreEventKind.Damaged or SnapshotStoreEventKind.Failed:
-                _shutdown.Fail(storeEvent.Text, storeEvent.IsCorruption || storeEvent.Kind == SnapshotStoreEventKind.Damaged);
+            case SnapshotStoreEventKind.Corrupt or SnapshotStoreEventKind.Failed:
+                _shutdown.Fail(storeEvent.Text, storeEvent.IsCorruption || storeEvent.Kind == SnapshotStoreEventKind.Corrupt);
                 break;
             default:
                 throw new InvariantException($"unknown event {storeEvent.Kind} of the snapshots");

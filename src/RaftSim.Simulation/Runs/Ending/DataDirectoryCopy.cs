@@ -42,7 +42,7 @@ internal sealed class DataDirectoryCopy(SortedDictionary<FileId, byte[]> files, 
         Drain(disk, completion => store.Complete(completion));
         for (ulong chunk = 0; store.TryTakeEvent(out SnapshotStoreEvent storeEvent); chunk++)
         {
-            if (storeEvent.Kind is SnapshotStoreEventKind.Damaged or SnapshotStoreEventKind.Failed)
+            if (storeEvent.Kind is SnapshotStoreEventKind.Corrupt or SnapshotStoreEventKind.Failed)
             {
                 error = storeEvent.Text;
                 return null;

@@ -55,7 +55,7 @@ internal sealed class RequestDispatcher(World world)
 
     /// <summary>Registers a job to wait for a leadership session on its server.</summary>
     public void RequestLeadershipSession(int server, ILeadershipSessionHolder holder) =>
-        world.Loop.Submit(world.At(server), ServerInput.TenureWanted(holder));
+        world.Loop.Submit(world.At(server), ServerInput.LeadershipSessionRequested(holder));
 
     private SimRequest Send(int server, ServerRequest request, RequestSender sender, Action<ServerReply>? onReply)
     {

@@ -19,7 +19,7 @@ internal sealed class ForgeryAssertions(ForgedDirectory directory)
     {
         LogReading reading = _content.Inspect();
         LogDamage? found = reading.Damage
-            ?? (LogContents.Of(reading).Problem is { } problem ? reading.DamageAt(problem.Index, problem.Rule) : null);
+            ?? (LogContents.Of(reading).Problem is { } problem ? reading.CorruptionAt(problem.Index, problem.Rule) : null);
         RequireText("the tool", $"{found}", expected);
         if (isAtStart)
         {
@@ -43,7 +43,7 @@ internal sealed class ForgeryAssertions(ForgedDirectory directory)
                 + $"{log.Entries.Count} after {log.LogStart}");
         }
 
-        Assert.True(NonEmpty(directory.Entries).All(one => reading.DamageAt(one.Entry.Index, "") == one.Place),
+        Assert.True(NonEmpty(directory.Entries).All(one => reading.CorruptionAt(one.Entry.Index, "") == one.Place),
             "the tool names the wrong place for an entry");
         LogContents shown = LogContents.Of(reading);
         LogIndex settings = directory.Entries

@@ -132,7 +132,7 @@ internal sealed class RandomLogScript
             return;
         }
 
-        LogDamage place = Disk.AfterCrash(_rig.Options.NewId).Inspect().DamageAt(Model.Last.End, "") with { Rule = "" };
+        LogDamage place = Disk.AfterCrash(_rig.Options.NewId).Inspect().CorruptionAt(Model.Last.End, "") with { Rule = "" };
         _rig.MayFail = true;
         Disk.Content.FlipBit(place.File, (int)place.Offset + _random.OneOf(4, LogFormat.FrameHeaderBytes), 0);
         _rig.Log.ReadPage(Model.Last.End, Model.Last.End);
