@@ -6,33 +6,42 @@ using RaftSim.Runtime;
 namespace RaftSim.Http.Access;
 
 /// <summary>Lets the web servers of one Raft server see each other's access control, so that no port bypasses it.</summary>
-internal static class SharedAccess
+/// <remarks>
+/// Invariant: a second port requires the application's tokens unless it has its own choice, and gRPC requires a management token
+/// once any web server has rules for paths. That holds for every <see cref="IOperator"/>, also for a user's own.
+/// </remarks>
+internal sealed class SharedAccess
 {
-    private static readonly ConditionalWeakTable<IOperator, AccessOptions?> _applications = [];
+    // The web servers share no services. All they have in common is the server, and a user's class has no field for this object.
+    private static readonly ConditionalWeakTable<IOperator, SharedAccess> _byServer = [];
 
-    // A key is a server, or the settings of an application that takes its server from its services.
-    private static readonly ConditionalWeakTable<object, object?> _withPathRules = [];
+    // The settings of the application that has the server in its services, and of one that passes it to its endpoints.
+    private readonly Lazy<AccessOptions?> _registeringApplication;
+    private volatile AccessOptions? _mappingApplication;
+    private volatile bool _hasPathRules;
 
-    /// <summary>Records the settings of an application that serves a server which it has not added to its services.</summary>
-    public static void SetApplication(IOperator server, AccessOptions access) => _applications.AddOrUpdate(server, access);
+    private SharedAccess(IServiceProvider? services) => _registeringApplication = new(
+        () => services?.GetService<IOptions<OperatorApiOptions>>()?.Value.Access, LazyThreadSafetyMode.PublicationOnly);
 
-    /// <summary>Records that a web server has custom endpoints, which enforce rules for paths.</summary>
-    /// <param name="server">The server that they query; <see langword="null"/> for that of the application.</param>
-    /// <param name="access">The settings of the web server.</param>
-    public static void AddPathRules(IOperator? server, AccessOptions access) =>
-        _withPathRules.AddOrUpdate(server ?? (object)access, null);
+    /// <summary>Whether the server's application, or a web server that was given the server, enforces rules for paths.</summary>
+    public bool HasPathRules => _hasPathRules || Application is { HasPathRules: true };
 
-    /// <summary>Whether any web server enforces rules for paths on this server.</summary>
-    /// <param name="server">The server.</param>
-    /// <param name="access">The settings of the web server that asks.</param>
-    public static bool HasPathRules(IOperator server, AccessOptions access) => _withPathRules.TryGetValue(server, out _)
-        || _withPathRules.TryGetValue(access, out _)
-        || (ApplicationOf(server) is { } application && _withPathRules.TryGetValue(application, out _));
+    private AccessOptions? Application => _mappingApplication ?? _registeringApplication.Value;
+
+    /// <summary>Returns the one instance for a server.</summary>
+    public static SharedAccess Of(IOperator server) =>
+        _byServer.GetValue(server, static one => new((one as ServerHost)?.Services));
+
+    /// <summary>Records the settings of an application that passes the server to its endpoints.</summary>
+    public void SetApplication(AccessOptions access) => _mappingApplication = access;
+
+    /// <summary>Records that a web server has custom endpoints for the server, which enforce rules for paths.</summary>
+    public void AddPathRules() => _hasPathRules = true;
 
     /// <summary>Makes a second port require the tokens that the application does, unless the port has its own choice.</summary>
-    public static void Inherit(IOperator server, AccessOptions port)
+    public void Inherit(AccessOptions port)
     {
-        if (ApplicationOf(server) is not { Enabled: true } application)
+        if (Application is not { Enabled: true } application)
         {
             return;
         }
@@ -49,7 +58,4 @@ internal static class SharedAccess
             application.Tokens.Where(static token => token.IsManagement).ToList().ForEach(port.Tokens.Add);
         }
     }
-
-    private static AccessOptions? ApplicationOf(IOperator server) => _applications.GetValue(
-        server, static host => (host as ServerHost)?.Services?.GetService<IOptions<OperatorApiOptions>>()?.Value.Access);
 }

@@ -86,6 +86,20 @@ public sealed class SecondPortTests
         Assert.Equal((false, true), (await MayQueryAsync(grpc, ""), await MayQueryAsync(grpc, GrpcPort.Reader)));
     }
 
+    [Fact]
+    public async Task A_port_inherits_the_tokens_for_a_server_of_any_class()
+    {
+        await using ServerHost host = await TestBed.StartSingleAsync();
+        WatchedServer server = new(host, static (_, reply) => reply);
+        await using WebApplication app = BuildApplication(null);
+        app.MapOperatorApi(server);
+        await using WebApplication port = Create(server, "127.0.0.1:4646");
+
+        await port.StartAsync();
+
+        Assert.Equal((403, 200), (await StatusOfAsync(port), await StatusOfAsync(port, Manager)));
+    }
+
     [Theory]
     [InlineData("application")]
     [InlineData("operator port")]
