@@ -52,20 +52,32 @@ public sealed class ArgumentTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(servers: 1);
         LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        object[] targets = [cluster, server, server.Host!, new RaftClient(server)];
+        RaftClient client = new(server);
+        await using ClientSession session = await client.OpenSessionAsync().DefaultTimeout();
+        object[] targets = [cluster, server, server.Host!, client, session];
         NullabilityInfoContext nullability = new();
         var calls =
             from target in targets
-            from method in target.GetType().GetMethods()
-            where !method.IsGenericMethod && !method.IsSpecialName && method.GetParameters().Any(MustNotBeNull)
-            select (target, method);
+            from declared in target.GetType().GetMethods()
+            where !declared.IsSpecialName
+            let method = declared.IsGenericMethod
+                ? declared.MakeGenericMethod([.. declared.GetGenericArguments().Select(_ => typeof(int))])
+                : declared
+            from parameter in method.GetParameters()
+            where MustNotBeNull(parameter)
+            select (target, method, parameter);
 
-        foreach ((object target, MethodInfo method) in NonEmpty(calls))
+        foreach ((object target, MethodInfo method, ParameterInfo parameter) in NonEmpty(calls))
         {
-            object?[] nulls = new object?[method.GetParameters().Length];
-            Exception? error = await Record.ExceptionAsync(
-                () => method.Invoke(target, BindingFlags.DoNotWrapExceptions, null, nulls, null) as Task ?? Task.CompletedTask);
-            Assert.True(error is ArgumentNullException, $"{method}: {error}");
+            // Only this argument is invalid, so the check of another one cannot stand in for its own.
+            object?[] arguments =
+            [
+                .. method.GetParameters().Select(one =>
+                    one.Position != parameter.Position && MustNotBeNull(one) ? SampleValues.Ordinary(one.ParameterType) : null),
+            ];
+            Exception? error = await Record.ExceptionAsync(() =>
+                method.Invoke(target, BindingFlags.DoNotWrapExceptions, null, arguments, null) as Task ?? Task.CompletedTask);
+            Assert.True((error as ArgumentNullException)?.ParamName == parameter.Name, $"{parameter.Name} of {method}: {error}");
         }
 
         Assert.True(server.IsRunning);

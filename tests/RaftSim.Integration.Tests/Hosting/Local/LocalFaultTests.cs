@@ -54,6 +54,10 @@ public sealed class LocalFaultTests
         await server.PauseAsync().DefaultTimeout();
 
         Task<ServerReply> asked = server.RequestAsync(SumMachine.Add(5));
+
+        // A running server would have had the time to respond: another one starts, and applies many commands meanwhile.
+        await using LocalCluster other = await TestBed.StartAsync(servers: 1, stateMachine: _ => new SumMachine());
+        await TestBed.AddAsync(await other.WaitForLeaderAsync().DefaultTimeout(), times: 20);
         Assert.False(asked.IsCompleted);
         Assert.Null(cluster.Leader);
         server.Resume();
