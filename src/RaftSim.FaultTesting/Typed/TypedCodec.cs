@@ -6,7 +6,7 @@ using RaftSim.Server;
 namespace RaftSim.Testing;
 
 // A payload that is malformed, or that only an upgraded version knows, is treated as bytes.
-internal sealed class TypedCodec<TCommand, TAnswer, TQuery, TResult>(RaftSerializer serializer) : PayloadCodec
+internal sealed class TypedCodec<TCommand, TCommandResult, TQuery, TQueryResult>(RaftSerializer serializer) : PayloadCodec
 {
     private const int LengthMax = 200;
 
@@ -21,7 +21,7 @@ internal sealed class TypedCodec<TCommand, TAnswer, TQuery, TResult>(RaftSeriali
         Format(() => ReadRequest(request, isQuery)) ?? base.FormatRequest(request, isQuery);
 
     public override string FormatResult(ReadOnlyMemory<byte> result, bool isQuery) =>
-        Format(() => isQuery ? serializer.Read<TResult>(result) : serializer.Read<TAnswer>(result))
+        Format(() => isQuery ? serializer.Read<TQueryResult>(result) : serializer.Read<TCommandResult>(result))
         ?? base.FormatResult(result, isQuery);
 
     public override string PrintStep(byte[] payload, bool isQuery)
@@ -67,7 +67,7 @@ internal sealed class TypedCodec<TCommand, TAnswer, TQuery, TResult>(RaftSeriali
     }
 
     private bool HasEqualValue(ClientRequest operation, ReadOnlyMemory<byte> result) =>
-        operation.IsQuery ? AreEqual<TResult>(operation.Result, result) : AreEqual<TAnswer>(operation.Result, result);
+        operation.IsQuery ? AreEqual<TQueryResult>(operation.Result, result) : AreEqual<TCommandResult>(operation.Result, result);
 
     private bool AreEqual<T>(ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other)
     {

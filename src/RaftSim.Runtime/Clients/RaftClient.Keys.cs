@@ -37,27 +37,28 @@ public sealed partial class RaftClient
 
     /// <summary>Applies a typed command only once while its key lasts, and returns its first result.</summary>
     /// <typeparam name="TCommand">The exact type that the state machine reads, not a derived type.</typeparam>
-    /// <typeparam name="TAnswer">The type of the result.</typeparam>
+    /// <typeparam name="TCommandResult">The type of the result.</typeparam>
     /// <param name="command">The command.</param>
     /// <param name="serializer">The state machine's serializer or JSON context.</param>
     /// <param name="key">The key. With <see langword="null"/>, the command is sent once, without a key.</param>
     /// <param name="cancellationToken">Cancels the wait. Whether the command is applied is then unknown.</param>
     /// <exception cref="RaftRequestException">The request failed. A later attempt must have the same key.</exception>
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has a key, which is required.")]
-    public async Task<TAnswer> ApplyAsync<TCommand, TAnswer>(
+    public async Task<TCommandResult> ApplyAsync<TCommand, TCommandResult>(
         TCommand command, RaftSerializer serializer, IdempotencyKey? key, CancellationToken cancellationToken = default) =>
-        (await ApplyWithIndexAsync<TCommand, TAnswer>(command, serializer, key, cancellationToken).ConfigureAwait(false)).Answer;
+        (await ApplyWithIndexAsync<TCommand, TCommandResult>(command, serializer, key, cancellationToken)
+            .ConfigureAwait(false)).Answer;
 
     /// <summary>Applies a typed command only once while its key lasts, and returns its first result and index.</summary>
-    /// <inheritdoc cref="ApplyAsync{TCommand, TAnswer}(TCommand, RaftSerializer, IdempotencyKey, CancellationToken)"/>
+    /// <inheritdoc cref="ApplyAsync{TCommand, TCommandResult}(TCommand, RaftSerializer, IdempotencyKey, CancellationToken)"/>
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has a key, which is required.")]
-    public async Task<(TAnswer Answer, LogIndex Index)> ApplyWithIndexAsync<TCommand, TAnswer>(
+    public async Task<(TCommandResult Answer, LogIndex Index)> ApplyWithIndexAsync<TCommand, TCommandResult>(
         TCommand command, RaftSerializer serializer, IdempotencyKey? key, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(serializer);
         byte[] bytes = serializer.RequestToBytes(command);
         CommandReply reply = await ApplyWithIndexAsync(bytes, key, cancellationToken).ConfigureAwait(false);
-        return (serializer.ReadResult<TAnswer>(reply.Result), reply.Index);
+        return (serializer.ReadResult<TCommandResult>(reply.Result), reply.Index);
     }
 
     private async Task<ServerReply> SendWithRetriesAsync(ProposeRequest request, CancellationToken cancellationToken)

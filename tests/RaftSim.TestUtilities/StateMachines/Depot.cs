@@ -31,13 +31,13 @@ public static class Depot
         return (SimpleStateMachine)constructor.Invoke(BindingFlags.DoNotWrapExceptions, null, [codeVersion], null);
     }
 
-    private sealed class Machine<TItem, TCommand, TAnswer, TQuery, TResult, TEvent>(int codeVersion)
-        : TypedStateMachine<List<TItem>, TCommand, TAnswer, TQuery, TResult>(Parcels.ParcelJson.Default, []), IDepot
+    private sealed class Machine<TItem, TCommand, TCommandResult, TQuery, TQueryResult, TEvent>(int codeVersion)
+        : TypedStateMachine<List<TItem>, TCommand, TCommandResult, TQuery, TQueryResult>(Parcels.ParcelJson.Default, []), IDepot
         where TItem : IParcel<TItem>
         where TCommand : IParcel<TCommand>
-        where TAnswer : IParcel<TAnswer>
+        where TCommandResult : IParcel<TCommandResult>
         where TQuery : IParcel<TQuery>
-        where TResult : IParcel<TResult>
+        where TQueryResult : IParcel<TQueryResult>
         where TEvent : IParcel<TEvent>
     {
         public override int CodeVersion => codeVersion;
@@ -48,17 +48,17 @@ public static class Depot
 
         public byte[] QueryForTotal() => Serializer.ToBytes(TQuery.Create(0));
 
-        public int ReadTotal(ReadOnlyMemory<byte> result) => Serializer.Read<TResult>(result).GetCount();
+        public int ReadTotal(ReadOnlyMemory<byte> result) => Serializer.Read<TQueryResult>(result).GetCount();
 
         protected override int RequiredVersion(TCommand command) => command.IsNew() ? codeVersion : 0;
 
-        protected override TAnswer Apply(TCommand command, in AppliedEntry entry)
+        protected override TCommandResult Apply(TCommand command, in AppliedEntry entry)
         {
             State.Add(TItem.Create(command.GetCount()));
             entry.Publish(TEvent.Create(command.GetCount()), Serializer);
-            return TAnswer.Create(Total);
+            return TCommandResult.Create(Total);
         }
 
-        protected override TResult Query(TQuery query) => TResult.Create(Total);
+        protected override TQueryResult Query(TQuery query) => TQueryResult.Create(Total);
     }
 }

@@ -53,56 +53,57 @@ public static class TypedClientExtensions
         return new TypedSession<TMachine>(session, client.Serializer);
     }
 
-    extension<TState, TCommand, TAnswer, TQuery, TResult>(
-        IRaftClient<TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResult>> client)
+    extension<TState, TCommand, TCommandResult, TQuery, TQueryResult>(
+        IRaftClient<TypedStateMachine<TState, TCommand, TCommandResult, TQuery, TQueryResult>> client)
     {
         /// <inheritdoc cref="RaftClient.ApplyAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
-        public Task<TAnswer> ApplyAsync(TCommand command, CancellationToken cancellationToken = default) =>
-            client.Untyped.ApplyAsync<TCommand, TAnswer>(command, client.Serializer, cancellationToken);
+        public Task<TCommandResult> ApplyAsync(TCommand command, CancellationToken cancellationToken = default) =>
+            client.Untyped.ApplyAsync<TCommand, TCommandResult>(command, client.Serializer, cancellationToken);
 
         /// <inheritdoc cref="RaftClient.ApplyWithIndexAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
         /// <remarks>System.Text.Json writes a tuple as <c>{}</c>, so let an endpoint return its items.</remarks>
-        public Task<(TAnswer Answer, LogIndex Index)> ApplyWithIndexAsync(
+        public Task<(TCommandResult Answer, LogIndex Index)> ApplyWithIndexAsync(
             TCommand command, CancellationToken cancellationToken = default) =>
-            client.Untyped.ApplyWithIndexAsync<TCommand, TAnswer>(command, client.Serializer, cancellationToken);
+            client.Untyped.ApplyWithIndexAsync<TCommand, TCommandResult>(command, client.Serializer, cancellationToken);
 
         /// <inheritdoc cref="RaftClient.ApplyAsync(ReadOnlyMemory{byte}, IdempotencyKey, CancellationToken)"/>
-        public Task<TAnswer> ApplyAsync(TCommand command, IdempotencyKey? key, CancellationToken cancellationToken = default) =>
-            client.Untyped.ApplyAsync<TCommand, TAnswer>(command, client.Serializer, key, cancellationToken);
+        public Task<TCommandResult> ApplyAsync(
+            TCommand command, IdempotencyKey? key, CancellationToken cancellationToken = default) =>
+            client.Untyped.ApplyAsync<TCommand, TCommandResult>(command, client.Serializer, key, cancellationToken);
 
         /// <inheritdoc cref="RaftClient.ApplyWithIndexAsync(ReadOnlyMemory{byte}, IdempotencyKey, CancellationToken)"/>
         /// <remarks>System.Text.Json writes a tuple as <c>{}</c>, so let an endpoint return its items.</remarks>
-        public Task<(TAnswer Answer, LogIndex Index)> ApplyWithIndexAsync(
+        public Task<(TCommandResult Answer, LogIndex Index)> ApplyWithIndexAsync(
             TCommand command, IdempotencyKey? key, CancellationToken cancellationToken = default) =>
-            client.Untyped.ApplyWithIndexAsync<TCommand, TAnswer>(command, client.Serializer, key, cancellationToken);
+            client.Untyped.ApplyWithIndexAsync<TCommand, TCommandResult>(command, client.Serializer, key, cancellationToken);
 
         /// <inheritdoc cref="RaftClient.QueryAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
-        public Task<TResult> QueryAsync(TQuery query, CancellationToken cancellationToken = default) =>
-            client.Untyped.QueryAsync<TQuery, TResult>(query, client.Serializer, cancellationToken);
+        public Task<TQueryResult> QueryAsync(TQuery query, CancellationToken cancellationToken = default) =>
+            client.Untyped.QueryAsync<TQuery, TQueryResult>(query, client.Serializer, cancellationToken);
 
         /// <inheritdoc cref="RaftClient.QueryStaleAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
-        public Task<TResult> QueryStaleAsync(TQuery query, CancellationToken cancellationToken = default) =>
-            client.Untyped.QueryStaleAsync<TQuery, TResult>(query, client.Serializer, cancellationToken);
+        public Task<TQueryResult> QueryStaleAsync(TQuery query, CancellationToken cancellationToken = default) =>
+            client.Untyped.QueryStaleAsync<TQuery, TQueryResult>(query, client.Serializer, cancellationToken);
 
         /// <inheritdoc cref="RaftClient.QueryWithIndexAsync(ReadOnlyMemory{byte}, bool, CancellationToken)"/>
         /// <remarks>System.Text.Json writes a tuple as <c>{}</c>, so let an endpoint return its items.</remarks>
-        public Task<(TResult Result, LogIndex Index)> QueryWithIndexAsync(
+        public Task<(TQueryResult Result, LogIndex Index)> QueryWithIndexAsync(
             TQuery query, bool stale = false, CancellationToken cancellationToken = default) =>
-            client.Untyped.QueryWithIndexAsync<TQuery, TResult>(query, client.Serializer, stale, cancellationToken);
+            client.Untyped.QueryWithIndexAsync<TQuery, TQueryResult>(query, client.Serializer, stale, cancellationToken);
     }
 
-    extension<TState, TCommand, TAnswer, TQuery, TResult>(
-        IClientSession<TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResult>> session)
+    extension<TState, TCommand, TCommandResult, TQuery, TQueryResult>(
+        IClientSession<TypedStateMachine<TState, TCommand, TCommandResult, TQuery, TQueryResult>> session)
     {
         /// <inheritdoc cref="ClientSession.ApplyAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
-        public Task<TAnswer> ApplyAsync(TCommand command, CancellationToken cancellationToken = default) =>
-            session.Untyped.ApplyAsync<TCommand, TAnswer>(command, session.Serializer, cancellationToken);
+        public Task<TCommandResult> ApplyAsync(TCommand command, CancellationToken cancellationToken = default) =>
+            session.Untyped.ApplyAsync<TCommand, TCommandResult>(command, session.Serializer, cancellationToken);
 
         /// <inheritdoc cref="ClientSession.ApplyWithIndexAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
         /// <remarks>System.Text.Json writes a tuple as <c>{}</c>, so let an endpoint return its items.</remarks>
-        public Task<(TAnswer Answer, LogIndex Index)> ApplyWithIndexAsync(
+        public Task<(TCommandResult Answer, LogIndex Index)> ApplyWithIndexAsync(
             TCommand command, CancellationToken cancellationToken = default) =>
-            session.Untyped.ApplyWithIndexAsync<TCommand, TAnswer>(command, session.Serializer, cancellationToken);
+            session.Untyped.ApplyWithIndexAsync<TCommand, TCommandResult>(command, session.Serializer, cancellationToken);
     }
 
     private static TService OfServer<TService>(IServiceProvider provider) =>

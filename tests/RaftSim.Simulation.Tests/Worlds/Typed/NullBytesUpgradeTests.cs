@@ -134,15 +134,15 @@ public sealed partial class NullBytesUpgradeTests
     internal sealed record Omitting([property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] byte[]? Data)
         : IBytes;
 
-    private sealed class Machine<TCommand, TAnswer>()
-        : TypedStateMachine<Plain, TCommand, TAnswer, Plain, Plain>(Json, new(null))
+    private sealed class Machine<TCommand, TCommandResult>()
+        : TypedStateMachine<Plain, TCommand, TCommandResult, Plain, Plain>(Json, new(null))
         where TCommand : IBytes
     {
-        protected override TAnswer Apply(TCommand command, in AppliedEntry entry)
+        protected override TCommandResult Apply(TCommand command, in AppliedEntry entry)
         {
             State = new(command.Data);
             entry.Publish(State, Serializer);
-            return Serializer.Read<TAnswer>("{}"u8.ToArray());
+            return Serializer.Read<TCommandResult>("{}"u8.ToArray());
         }
 
         protected override Plain Query(Plain query) => query;
