@@ -1,5 +1,4 @@
 using RaftSim.Client;
-using RaftSim.Server;
 
 namespace RaftSim.Cli.Api;
 
@@ -27,24 +26,8 @@ internal sealed record ClusterResponses
     /// <summary>The members of all regions; none without a member list.</summary>
     public IReadOnlyList<ClusterMember> AllMembers => Members?.Members ?? [];
 
-    /// <summary>Why the queried server is outside its cluster, most urgent first. Without that, why it refuses others.</summary>
-    public IReadOnlyList<JsonFields> Reasons => OwnReasons is [_, ..] own ? own : [.. RemovedServers, .. Members?.Reasons ?? []];
-
-    /// <summary>The servers that the leader hears from, although they were removed on purpose.</summary>
-    public IReadOnlyList<JsonFields> RemovedServers => Explanation?[nameof(RemovedServers)].Items ?? [];
-
     /// <summary>Why the queried server cannot check tokens, and the remedy; null unless only an operator can help.</summary>
     public string? NoLeaderCause { get; init; }
-
-    /// <summary>Why the queried server is outside its cluster, most urgent first.</summary>
-    public JsonFields[] OwnReasons => [.. (Members?.Reasons ?? []).Where(static reason => reason["Kind"].Text is not "stranger")];
-
-    /// <summary>The kind of the most urgent of <see cref="OwnReasons"/>; empty for none.</summary>
-    public string OwnReasonKind => OwnReasons is [var first, ..] ? first["Kind"].Text : "";
-
-    /// <summary>The skip that servers wait for; null if there is none. Without node:read, only the explanation has it.</summary>
-    public JsonFields? PendingSkip =>
-        (Members?.PendingSkip ?? Explanation?[nameof(PendingSkip)]) is { Exists: true } skip ? skip : null;
 
     /// <summary>The autopilot settings.</summary>
     public AutopilotConfiguration? Settings { get; init; }
@@ -78,15 +61,6 @@ internal sealed record ClusterResponses
 
     /// <summary>The permission that the token lacks for the most useful request; null if it was not denied.</summary>
     public string? MissingPermission { get; init; }
-
-    /// <summary>Whether the queried server refuses the process at a server's address.</summary>
-    public bool Refuses(ServerLabel server) => (Members?.Reasons ?? [])
-        .Where(static reason => reason["Kind"].Text is "split" or "stranger").Concat(RemovedServers)
-        .Any(reason => server.HasAddress(reason["Address"].Text));
-
-    /// <summary>Returns a server's part of <see cref="Explanation"/>, which may be missing.</summary>
-    public JsonFields ExplanationOf(string id) => Explanation?["Servers"].Items
-        .FirstOrDefault(one => one["ID"].Text.Equals(id, StringComparison.Ordinal)) ?? JsonFields.None;
 
     /// <summary>Joins each server of the Raft configuration with its entries in the member list and the health report.</summary>
     public ObservedPeer[] JoinPeers()

@@ -1,32 +1,35 @@
 using RaftSim.Autopilot;
-using RaftSim.Cli.Api;
 using RaftSim.Server;
 using static System.FormattableString;
+using static RaftSim.Server.MembershipReasonKind;
 
-namespace RaftSim.Cli.Commands.Status;
+namespace RaftSim.Http.Verdict;
 
-/// <summary>The verdict on a cluster's health, and the numbers that it is based on.</summary>
+/// <summary>
+/// The verdict on a cluster's health, and the numbers that it is based on: a pure function of the facts. Both
+/// <c>raftsim status</c> and the web UI show it.
+/// </summary>
 internal sealed class ClusterStatus
 {
-    /// <summary>Evaluates the responses of one server.</summary>
-    public ClusterStatus(ClusterResponses responses)
+    /// <summary>Evaluates what one server knows.</summary>
+    public ClusterStatus(ClusterFacts facts)
     {
-        Responses = responses;
-        Servers = new StatusServerClassifier(responses).List();
+        Facts = facts;
+        Servers = new StatusServerClassifier(facts).List();
         Peers = [.. Servers.Where(static server => server.IsPeer)];
-        HasHealthReport = responses.Health?.Servers.Count > 0;
-        Verdict = (responses.Leader, Peers.Any(static server => server.IsFailing)) switch
+        HasHealthReport = facts.Servers.Any(static server => server.Health is not null);
+        Verdict = (facts.Leader, Peers.Any(static server => server.IsFailing)) switch
         {
             ("", _) => StatusVerdict.NoLeader,
             (_, true) => StatusVerdict.Degraded,
-            _ when responses.PendingSkip is not null || responses.RemovedServers.Count > 0 => StatusVerdict.Degraded,
-            _ when responses.OwnReasonKind is "copy" or "refused" or "split" => StatusVerdict.Degraded,
+            _ when facts.PendingSkip is not null || facts.RemovedServers.Count > 0 => StatusVerdict.Degraded,
+            _ when facts.OwnReasonKind is Copy or Refused or Split => StatusVerdict.Degraded,
             _ => HasHealthReport ? StatusVerdict.Healthy : StatusVerdict.Unknown,
         };
     }
 
-    /// <summary>The responses of the queried server.</summary>
-    public ClusterResponses Responses { get; }
+    /// <summary>What the queried server knows.</summary>
+    public ClusterFacts Facts { get; }
 
     /// <summary>The option to append to a suggested command so that it reaches the same server; may be empty.</summary>
     public string AddressOption { get; init; } = "";
@@ -44,10 +47,10 @@ internal sealed class ClusterStatus
     public bool HasHealthReport { get; }
 
     /// <summary>The name of the leader; null for none.</summary>
-    public string? Leader => Responses.Leader.Length > 0 ? NameAt(Responses.Leader) : null;
+    public string? Leader => Facts.Leader.Length > 0 ? NameAt(Facts.Leader) : null;
 
     /// <summary>The name of the queried server, or a generic description if the name is unknown.</summary>
-    public string QueriedServer => Responses.Members?.ServerName is { Length: > 0 } name ? name : "the queried server";
+    public string QueriedServer => Facts.QueriedServer.Length > 0 ? Facts.QueriedServer : "the queried server";
 
     /// <summary>The number of voters; null if the token may not read which servers vote.</summary>
     public int? Voters => Peers.Count == 0 || Peers.Any(static server => server is { Role: "unknown", Health: not "unchecked" })
@@ -63,6 +66,14 @@ internal sealed class ClusterStatus
     /// <summary>How many more voters can fail; null without a health report.</summary>
     public int? FailureTolerance => HasHealthReport && Quorum is { } quorum ? Math.Max(0, WorkingVoters - quorum) : null;
 
+    /// <summary>How many voters are healthy, and how many are needed; null without a health report.</summary>
+    public string? VoterSummary => FailureTolerance is { } tolerance
+        ? Invariant($"{WorkingVoters} of {Voters} healthy, {Quorum} needed: failure tolerance {tolerance}")
+        : null;
+
+    /// <summary>Whether a server has the log of a recovery that the leader has missed.</summary>
+    public bool HasMissedRecovery => Recovered.Any();
+
     /// <summary>The servers whose state is reported as different.</summary>
     public StatusServer[] Diverged => [.. Peers.Where(static server => server.Divergence.Length > 0)];
 
@@ -71,30 +82,30 @@ internal sealed class ClusterStatus
     /// </summary>
     public IEnumerable<string> Reasons =>
         Recovered.Select(static server => RecoveryGuard.DescribeRecovered(server.Name, new(server.Label.Address)))
-            .Union(Responses.Reasons.Select(static reason => reason["Message"].Text), StringComparer.Ordinal)
-            .Concat(Responses.PendingSkip is { } skip ? [skip["Message"].Text] : [])
+            .Union(MembershipReasons.Select(static reason => reason.Message), StringComparer.Ordinal)
+            .Concat(Facts.PendingSkip is { } skip ? [skip.Message] : [])
             .Concat(Diverged.Select(static server => $"{server.Name} has diverged: {server.Divergence}"));
 
     /// <summary>The remedies for servers outside their cluster, most urgent first.</summary>
     public IEnumerable<string> Remedies =>
-        Recovered.Select(server => DataRemedies.ForTwoClusters(new(Responses.Leader), new(server.Label.Address)))
-            .Concat(Responses.Reasons.Select(static reason => reason["Remedy"].Text));
+        Recovered.Select(server => DataRemedies.ForTwoClusters(new(Facts.Leader), new(server.Label.Address)))
+            .Concat(MembershipReasons.Select(static reason => reason.Remedy));
 
     /// <summary>The verdict with its cause, in one sentence.</summary>
     public string Summary => Verdict switch
     {
         StatusVerdict.Healthy => $"Healthy: {Plural(Peers.Count, "server")}, {Plural(Voters ?? 0, "voter")}"
             + (FailureTolerance == 0 ? ", but no voter may fail" : ""),
-        StatusVerdict.Degraded when Responses.OwnReasonKind is "copy" =>
+        StatusVerdict.Degraded when Facts.OwnReasonKind is Copy =>
             $"Degraded: {QueriedServer} has a running copy, and their writes may differ",
-        StatusVerdict.Degraded when Responses.OwnReasonKind is "refused" =>
+        StatusVerdict.Degraded when Facts.OwnReasonKind is Refused =>
             $"Degraded: {QueriedServer} leads alone, and a server in its --join or --peers refuses it",
-        StatusVerdict.Degraded when Responses.OwnReasonKind is "split" || Recovered.Any() =>
+        StatusVerdict.Degraded when Facts.OwnReasonKind is Split || HasMissedRecovery =>
             "Degraded: the cluster has split, and the writes of its sides may differ",
-        StatusVerdict.Degraded when Responses.PendingSkip is not null =>
+        StatusVerdict.Degraded when Facts.PendingSkip is not null =>
             "Degraded: servers wait to skip a poison command, and apply nothing meanwhile",
         StatusVerdict.Degraded when Causes.Length == 0 =>
-            $"Degraded: {Plural(Responses.RemovedServers.Count, "removed server")} still running",
+            $"Degraded: {Plural(Facts.RemovedServers.Count, "removed server")} still running",
         StatusVerdict.Degraded =>
             Invariant($"Degraded: {Peers.Count(static one => one.IsFailing)} of {Plural(Peers.Count, "server")} ")
             + $"not healthy ({Causes})",
@@ -103,12 +114,16 @@ internal sealed class ClusterStatus
     };
 
     /// <summary>Why there is no health report, although there is a leader.</summary>
-    public string UnknownReason => Responses switch
+    public string UnknownReason => Facts switch
     {
         { MissingPermission: not null } => "the token may not read the health of the servers",
-        { Health: null } => "the leader did not report the health of the servers",
-        _ => "the leader is new, and has not checked the servers yet",
+        { IsLeaderNew: true } => "the leader is new, and has not checked the servers yet",
+        _ => "the leader did not report the health of the servers",
     };
+
+    // Why the queried server is outside its cluster. Without that, why it or the leader refuses others.
+    private MembershipReason[] MembershipReasons =>
+        Facts.OwnReasons is [_, ..] own ? own : [.. Facts.RemovedServers, .. Facts.Reasons];
 
     private IEnumerable<StatusServer> Recovered => Peers.Where(server => server.HasLaterRecovery && Leader is not null);
 
@@ -118,16 +133,17 @@ internal sealed class ClusterStatus
 
     private string NoLeaderReason => this switch
     {
-        { Responses.Peers.Count: 0 } => $"{QueriedServer} is not part of a cluster",
-        { Responses.OwnReasonKind: "removed" } => $"{QueriedServer} was removed from its cluster",
-        { Responses.KnownLeader.Length: > 0 } => $"{NameAt(Responses.KnownLeader)} was the leader, but does not respond as one",
-        { Responses.Members: not null, Quorum: { } quorum } when WorkingVoters < quorum =>
+        { Facts.HasEmptyConfiguration: true } => $"{QueriedServer} is not part of a cluster",
+        { Facts.OwnReasonKind: Removed } => $"{QueriedServer} was removed from its cluster",
+        { Facts.KnownLeader.Length: > 0 } => $"{NameAt(Facts.KnownLeader)} was the leader, but does not respond as one",
+        { Quorum: { } quorum } when WorkingVoters < quorum && Facts.Servers.Any(static one => one.MemberStatus is not null) =>
             Invariant(
                 $"{QueriedServer} reaches {WorkingVoters} of {Plural(Voters ?? 0, "voter")}, and an election needs {quorum}"),
         _ => $"{QueriedServer} knows none",
     };
 
-    private static string Plural(int number, string noun) => Invariant($"{number} {noun}{(number == 1 ? "" : "s")}");
+    /// <summary>Returns a number with its noun.</summary>
+    public static string Plural(int number, string noun) => Invariant($"{number} {noun}{(number == 1 ? "" : "s")}");
 
     private string NameAt(string address) => Peers.FirstOrDefault(server => server.Label.HasAddress(address))?.Name ?? address;
 }

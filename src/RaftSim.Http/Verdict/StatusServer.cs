@@ -1,8 +1,8 @@
 using RaftSim.Server;
 
-namespace RaftSim.Cli.Commands.Status;
+namespace RaftSim.Http.Verdict;
 
-/// <summary>A server as <c>raftsim status</c> shows it. Role and health are the strings that it prints.</summary>
+/// <summary>The verdict on one server. Role and health are the words that an operator sees.</summary>
 /// <param name="Label">Its id, name and address.</param>
 /// <param name="Role">leader, voter, non-voter, replica, none outside the Raft configuration, or unknown.</param>
 /// <param name="Health">
@@ -14,7 +14,7 @@ internal sealed record StatusServer(ServerLabel Label, string Role, string Healt
     /// <summary>Its name, or its address if it has none or shares it with a server elsewhere. Commands accept both.</summary>
     public string Name { get; init; } = "";
 
-    /// <summary>Its version; empty if it is not known.</summary>
+    /// <summary>The version of its build; empty if it is not known.</summary>
     public string Version { get; init; } = "";
 
     /// <summary>The version of its state machine; null if it is not known.</summary>
@@ -25,6 +25,9 @@ internal sealed record StatusServer(ServerLabel Label, string Role, string Healt
 
     /// <summary>Its custom upgrade version; empty if it has none, or custom upgrades are off.</summary>
     public string UpgradeVersion { get; init; } = "";
+
+    /// <summary>What autopilot plans for it; empty if the leader does not say.</summary>
+    public string Outlook { get; init; } = "";
 
     /// <summary>Why it has no vote; empty for a voter, or if the leader does not say.</summary>
     public string NonVoterReason { get; init; } = "";

@@ -1,4 +1,4 @@
-namespace RaftSim.Cli.Commands.Status;
+namespace RaftSim.Http.Verdict;
 
 /// <summary>The overall health of a cluster. The values are the exit codes of <c>raftsim status</c>.</summary>
 internal enum StatusVerdict

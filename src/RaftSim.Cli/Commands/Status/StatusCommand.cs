@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftSim.Cli.Api;
+using RaftSim.Http.Verdict;
 
 namespace RaftSim.Cli.Commands.Status;
 
@@ -43,7 +44,9 @@ internal static class StatusCommand
         try
         {
             TimeSpan requestTimeout = TimeSpan.FromTicks(timeout.Nanos / TimeSpan.NanosecondsPerTick);
-            status = new(await ClusterReader.ReadAvailableAsync(client, requestTimeout, ErrorPrefix, cancellation))
+            ClusterResponses responses =
+                await ClusterReader.ReadAvailableAsync(client, requestTimeout, ErrorPrefix, cancellation);
+            status = new(StatusFacts.Of(responses))
             {
                 AddressOption = parsed.GetValue<string?>("--address") is { Length: > 0 } ? $" -address={client.Address}" : "",
             };

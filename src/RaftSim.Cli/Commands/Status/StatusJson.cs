@@ -1,6 +1,7 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using RaftSim.Http.Verdict;
 
 namespace RaftSim.Cli.Commands.Status;
 
@@ -22,8 +23,8 @@ internal static class StatusJson
         ["Summary"] = summary,
         ["Leader"] = status?.Leader,
         ["FailureTolerance"] = status?.FailureTolerance,
-        ["Engine"] = status?.Responses.Engine,
-        ["Upgrade"] = status is null ? null : AutopilotPlans.UpgradeOf(status),
+        ["Engine"] = status?.Facts.Engine,
+        ["Upgrade"] = status is null ? null : new UpgradeProgress(status).Summary,
         ["Autopilot"] = StringArray(status is null ? [] : AutopilotPlans.Of(status)),
         ["Notes"] = StringArray(status is null ? [] : AutopilotPlans.NotesOf(status)),
         ["Reasons"] = StringArray(status?.Reasons ?? []),

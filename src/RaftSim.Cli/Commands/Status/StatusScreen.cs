@@ -1,6 +1,6 @@
 using RaftSim.Cli.Output;
+using RaftSim.Http.Verdict;
 using Spectre.Console;
-using static System.FormattableString;
 
 namespace RaftSim.Cli.Commands.Status;
 
@@ -24,9 +24,9 @@ internal sealed class StatusScreen(Terminal terminal, bool isVerbose)
         [
             .. Section("Reason", status.Reasons, 5),
             .. Section("Leader", [LeaderOf(status)], 2),
-            .. Section("Voters", [VotersOf(status)], 1),
-            .. Section("Engine", [status.Responses.Engine], 1),
-            .. Section("Upgrade", [AutopilotPlans.UpgradeOf(status)], 2),
+            .. Section("Voters", [status.VoterSummary], 1),
+            .. Section("Engine", [status.Facts.Engine], 1),
+            .. Section("Upgrade", [new UpgradeProgress(status).Summary], 2),
             .. Section("Autopilot", AutopilotPlans.Of(status), 4),
         ];
 
@@ -53,11 +53,7 @@ internal sealed class StatusScreen(Terminal terminal, bool isVerbose)
     }
 
     private static string? LeaderOf(ClusterStatus status) => status.Leader is { } name
-        ? string.Join(" at ", new[] { name, status.Responses.Leader }.Distinct(StringComparer.Ordinal))
-        : null;
-
-    private static string? VotersOf(ClusterStatus status) => status.FailureTolerance is { } tolerance
-        ? Invariant($"{status.WorkingVoters} of {status.Voters} healthy, {status.Quorum} needed: failure tolerance {tolerance}")
+        ? string.Join(" at ", new[] { name, status.Facts.Leader }.Distinct(StringComparer.Ordinal))
         : null;
 
     // The first remedy is never cut, even if the screen then scrolls. Older servers send remedies of more than 12 lines.

@@ -1,5 +1,6 @@
 using System.Globalization;
 using RaftSim.Cli.Output;
+using RaftSim.Http.Verdict;
 
 namespace RaftSim.Cli.Commands.Status;
 

@@ -86,7 +86,7 @@ public sealed class StatusScreenTests
         FakeServer[] servers = [.. Enumerable.Range(1, 30).Select(static i => new FakeServer($"n{i}"))];
         string whole = Screen(ResponsesOf(servers), isWhole: true);
         AssertEach(servers, server => Assert.Contains($"  {server.Id}\n", whole, StringComparison.Ordinal));
-        JsonNode json = JsonNode.Parse(StatusJson.Of(new(ResponsesOf(servers))))!;
+        JsonNode json = JsonNode.Parse(StatusJson.Of(new(StatusFacts.Of(ResponsesOf(servers)))))!;
         Assert.Equal(
             ("healthy", 14, 30), ($"{json["Verdict"]}", (int)json["FailureTolerance"]!, json["Servers"]!.AsArray().Count));
     }
@@ -178,6 +178,25 @@ public sealed class StatusScreenTests
             Screen(responses), StringComparison.Ordinal);
     }
 
+    // Without node:read, only the health report has the zones and the read replicas.
+    [Fact]
+    public void The_step_for_a_migration_needs_only_the_health_report()
+    {
+        ClusterResponses responses = ResponsesOf(new("n1"), new("n2") { IsVoter = false }, new("n3") { IsVoter = false });
+        JsonFields report = JsonFields.Parse("""
+            {"ReadReplicas":["id-n3"],"RedundancyZones":{"a":{"Servers":["id-n1"]},"b":{"Servers":["id-n2"]}},
+             "Upgrade":{"Status":"await-new-servers","TargetVersion":"2.0.0","TargetVersionVoters":["id-n1"],
+              "OtherVersionNonVoters":["id-n2"],"OtherVersionReadReplicas":["id-n3"],"OtherVersionVoters":null}}
+            """);
+        responses = responses with
+        {
+            Members = null, Settings = new() { EnableRedundancyZones = true }, Health = responses.Health! with { Json = report },
+        };
+        Assert.Contains(
+            "start 1 server in zone b and 1 read replica with that version", StatusJson.Of(new(StatusFacts.Of(responses))),
+            StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(true, 4)]
     [InlineData(false, 4)]
@@ -216,7 +235,8 @@ public sealed class StatusScreenTests
     private static string Screen(ClusterResponses responses, bool isWhole = false)
     {
         using StringWriter text = new(CultureInfo.InvariantCulture) { NewLine = "\n" };
-        new StatusScreen(new Terminal { Out = text, Error = text, CurrentDirectory = "." }, isWhole).Print(new(responses));
+        new StatusScreen(new Terminal { Out = text, Error = text, CurrentDirectory = "." }, isWhole)
+            .Print(new(StatusFacts.Of(responses)));
         return text.ToString();
     }
 
