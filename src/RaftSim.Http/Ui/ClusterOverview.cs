@@ -1,4 +1,5 @@
 using RaftSim.Autopilot;
+using RaftSim.Http.Verdict;
 
 namespace RaftSim.Http.Ui;
 
@@ -35,17 +36,20 @@ internal sealed record ClusterOverview
     /// <summary>Since when there has been no leader; <see langword="null"/> if there is one.</summary>
     public long? NoLeaderSince { get; init; }
 
-    /// <summary>
-    /// When the leader last reported the cluster state, which is the time of all leader-only data; <see langword="null"/> if it
-    /// never has.
-    /// </summary>
+    /// <summary>When a leader last reported the cluster state; <see langword="null"/> if none has.</summary>
     public long? KnownAt { get; init; }
 
-    /// <summary>Whether every server was healthy.</summary>
-    public bool Healthy { get; init; }
+    /// <summary>The verdict; <see langword="null"/> while the queried server does not respond.</summary>
+    public VerdictView? Verdict { get; init; }
 
-    /// <summary>How many voters may fail simultaneously.</summary>
-    public int FailureTolerance { get; init; }
+    /// <summary>Whether the queried server was removed from its cluster, and so hears nothing of it.</summary>
+    public bool IsRemoved { get; init; }
+
+    /// <summary>Whether the present leader has just reported the servers' health.</summary>
+    public bool IsReported { get; init; }
+
+    /// <summary>How many voters may fail simultaneously; <see langword="null"/> unless <see cref="IsReported"/>.</summary>
+    public int? FailureTolerance { get; init; }
 
     /// <summary>How many servers may fail one after the other, while others replace them.</summary>
     public int OptimisticFailureTolerance { get; init; }
@@ -53,15 +57,7 @@ internal sealed record ClusterOverview
     /// <summary>The leader's latest commits; <see langword="null"/> unless it has just reported them.</summary>
     public CommitsView? Commits { get; init; }
 
-    /// <summary>The reason why autopilot is blocked for all servers; empty if it is not.</summary>
-    public string Problem { get; init; } = "";
-
-    /// <summary>
-    /// Why the queried server, or one that it refuses, is outside its cluster; then a pending skip and a divergence.
-    /// </summary>
-    public IReadOnlyList<ReasonView> Reasons { get; init; } = [];
-
-    /// <summary>The servers of the Raft configuration, by name.</summary>
+    /// <summary>The servers of the Raft configuration.</summary>
     public IReadOnlyList<ServerOverview> Servers { get; init; } = [];
 
     /// <summary>The servers removed from the configuration in the last hour, oldest first.</summary>
@@ -70,12 +66,24 @@ internal sealed record ClusterOverview
     /// <summary>The redundancy zones.</summary>
     public IReadOnlyList<ZoneView> Zones { get; init; } = [];
 
-    /// <summary>The upgrade; <see langword="null"/> if nothing is known of it.</summary>
+    /// <summary>The upgrade; <see langword="null"/> if all servers run one version.</summary>
     public UpgradeView? Upgrade { get; init; }
 
     /// <summary>The settings of autopilot; <see langword="null"/> before the first leader has written them.</summary>
     public SettingsView? Settings { get; init; }
 }
+
+/// <summary>The parts of <see cref="ClusterStatus"/> that the web UI shows first.</summary>
+/// <param name="Urgency">The name of an <see cref="Verdict.Urgency"/>.</param>
+/// <param name="Summary">The verdict with its cause.</param>
+/// <param name="Voters">How many voters are healthy and needed; <see langword="null"/> if that is not known.</param>
+/// <param name="Reasons">Why servers are outside their cluster; then a pending skip, and each divergence.</param>
+/// <param name="Notes">Why autopilot is blocked, and its notes.</param>
+/// <param name="Next">The operator's next steps.</param>
+/// <param name="Precautions">The steps that come before the stop or removal of any server.</param>
+internal sealed record VerdictView(
+    string Urgency, string Summary, string? Voters, IReadOnlyList<string> Reasons, IReadOnlyList<string> Notes,
+    IReadOnlyList<string> Next, IReadOnlyList<string> Precautions);
 
 /// <summary>One server of the Raft configuration.</summary>
 internal sealed record ServerOverview
@@ -83,7 +91,7 @@ internal sealed record ServerOverview
     /// <summary>Its Raft id.</summary>
     public required string Id { get; init; }
 
-    /// <summary>Its name without the region; its id if the name is not known.</summary>
+    /// <summary>Its name without the region; its address if the name is not known or not unique.</summary>
     public required string Name { get; init; }
 
     /// <summary>Its Raft address.</summary>
@@ -95,8 +103,11 @@ internal sealed record ServerOverview
     /// <summary>Whether the queried server considers it alive.</summary>
     public required bool Answers { get; init; }
 
-    /// <summary>Whether it is healthy; <see langword="null"/> if no leader has reported on it.</summary>
-    public bool? Healthy { get; init; }
+    /// <summary>Its <see cref="StatusServer.Health"/>.</summary>
+    public required string Health { get; init; }
+
+    /// <summary>Whether it has a health problem.</summary>
+    public required bool IsFailing { get; init; }
 
     /// <summary>Since when it has been healthy or unhealthy.</summary>
     public long? Since { get; init; }
@@ -104,17 +115,11 @@ internal sealed record ServerOverview
     /// <summary>Why it is healthy or not.</summary>
     public string Reason { get; init; } = "";
 
-    /// <summary>The reason as the name of a <see cref="HealthVerdict"/>; empty if no leader has reported on it.</summary>
-    public string Cause { get; init; } = "";
-
-    /// <summary>How its state differs from that of other voters; empty if the leader has reported no difference.</summary>
-    public string Divergence { get; init; } = "";
-
-    /// <summary>Whether it waits for the other servers to agree on a skip.</summary>
-    public bool AwaitsSkip { get; init; }
-
-    /// <summary>Autopilot's planned action for it.</summary>
+    /// <summary>Autopilot's planned action for it; empty for none.</summary>
     public string Outlook { get; init; } = "";
+
+    /// <summary>Why it has no vote; empty for a voter.</summary>
+    public string NonVoterReason { get; init; } = "";
 
     /// <summary>Its redundancy zone; empty for none.</summary>
     public string Zone { get; init; } = "";
@@ -122,16 +127,19 @@ internal sealed record ServerOverview
     /// <summary>Whether it never votes.</summary>
     public bool IsReadReplica { get; init; }
 
-    /// <summary>The version used for upgrade migrations.</summary>
+    /// <summary>The version of its build.</summary>
     public string Version { get; init; } = "";
 
-    /// <summary>The version of its state machine; <see langword="null"/> if it is not known.</summary>
-    public int? CodeVersion { get; init; }
+    /// <summary>Its custom upgrade version; empty if it has none, or custom upgrades are off.</summary>
+    public string UpgradeVersion { get; init; } = "";
 
-    /// <summary>Milliseconds since its last contact with the leader, as of its last report; negative if there was none.</summary>
+    /// <summary>The version of its state machine; <see langword="null"/> if it is not known.</summary>
+    public ulong? CodeVersion { get; init; }
+
+    /// <summary>Milliseconds since its last contact with the leader, as of its last report.</summary>
     public double? Contact { get; init; }
 
-    /// <summary>The last index of its log.</summary>
+    /// <summary>The last index of its log, as of <see cref="ClusterOverview.KnownAt"/>.</summary>
     public ulong? LastIndex { get; init; }
 }
 
@@ -145,16 +153,11 @@ internal sealed record RemovedServer(string Id, string Name, long Time);
 /// <param name="Longest">Their longest latency; <see langword="null"/> without entries.</param>
 internal sealed record CommitsView(double Span, long Count, double? Mean, double? Longest);
 
-/// <summary>A cause and its remedy, in the words of <c>raftsim status</c>.</summary>
-internal sealed record ReasonView(string Kind, string Message, string Remedy);
-
 /// <summary>A redundancy zone.</summary>
 internal sealed record ZoneView(string Name, int FailureTolerance);
 
-/// <summary>An upgrade: its status as Nomad names it, and the ids of the servers on the new and old versions.</summary>
-internal sealed record UpgradeView(
-    string Status, string TargetVersion, IReadOnlyList<string> NewVoters, IReadOnlyList<string> NewOthers,
-    IReadOnlyList<string> OldVoters, IReadOnlyList<string> OldOthers);
+/// <summary>The state of an upgrade, and how many voters run the new and the old versions.</summary>
+internal sealed record UpgradeView(string Summary, int NewVoters, int OldVoters);
 
 /// <summary>The autopilot settings, with the names and formats of the HTTP API.</summary>
 internal sealed record SettingsView

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using RaftSim.Http.Control;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -18,7 +19,8 @@ internal sealed record Observation(long Time, byte[] Current, byte[] History, in
 /// </summary>
 /// <param name="lazyServer">The server to poll, resolved on first use.</param>
 /// <param name="time">The clock.</param>
-internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider time)
+/// <param name="control">The control of a local cluster, if the server is in one.</param>
+internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider time, ClusterControl? control)
 {
     private static readonly TimeSpan _activeInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _idleInterval = TimeSpan.FromSeconds(5);
@@ -36,10 +38,12 @@ internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider tim
     private int _openPages;
     private Observation? _latest;
 
-    // The latest replies of the polled server and the leader. Accessed only by the polling loop.
+    // The latest replies of the polled server and the leader. Like all fields, they are guarded by the gate.
     private AgentReply? _agent;
     private LeaderReport? _leaderReport;
     private AutopilotConfigReply? _settings;
+    private CommitStats? _commits;
+    private string _silence = "";
     private long? _lastPollAt;
 
     private IOperator Server => lazyServer.Value;
@@ -47,6 +51,7 @@ internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider tim
     /// <summary>Polls until cancelled.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
+        control?.Changed += OnServerChanged;
         while (true)
         {
             Task pollRequested;
@@ -60,6 +65,7 @@ internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider tim
             await pollRequested.WaitAsync(interval, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (stop.IsCancellationRequested)
             {
+                control?.Changed -= OnServerChanged;
                 return;
             }
 
@@ -123,67 +129,87 @@ internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider tim
         }
     }
 
-    private async Task PollAsync(CancellationToken stop)
+    // A poll would take seconds if the leader has just been halted.
+    private void OnServerChanged(object? sender, EventArgs e)
     {
-        CommitStats? commits = null;
-        ServerReply agentReply = await RequestAsync(new GetAgentRequest(), stop).ConfigureAwait(false);
-        if (agentReply is AgentReply agent)
+        lock (_gate)
         {
-            _agent = agent;
-            ServerReply settings = await RequestAsync(new GetAutopilotConfigRequest(Stale: true), stop).ConfigureAwait(false);
-            _settings = settings as AutopilotConfigReply ?? _settings;
-            if (!agent.Status.Leader.IsNone)
+            if (_latest is not null)
             {
-                commits = await QueryLeaderAsync(stop).ConfigureAwait(false);
+                Publish(BuildView(Milliseconds(time.GetUtcNow())));
             }
-        }
 
-        long now = Milliseconds(time.GetUtcNow());
-        string error = (agentReply as ErrorReply)?.Text ?? "";
-        if (error.Length == 0)
-        {
-            _leader.Observe(_agent!, _history, now, _lastPollAt);
+            _pollRequested.TrySetResult();
         }
-
-        // A removed server has no leader, but its cluster may have one.
-        RecordHistory(error.Length > 0 || _agent!.Reasons.Any(static one => one.Kind == MembershipReasonKind.Removed), now);
-        ClusterOverview view = new()
-        {
-            Time = now, Server = Server.Name, Region = Server.Region, Silence = error, NoLeaderSince = _leader.LeaderlessSince,
-        };
-        view = OverviewBuilder.Fill(view, _agent, _leaderReport, _settings);
-        if (_agent is not null)
-        {
-            _members.Observe(view.Servers, _history, now);
-        }
-
-        Publish(view with { Gone = _members.Removed, Commits = OverviewBuilder.CommitsOf(commits) });
     }
 
-    // Returns the commit statistics instead of caching them, because stale ones would be misleading.
-    private async Task<CommitStats?> QueryLeaderAsync(CancellationToken stop)
+    private async Task PollAsync(CancellationToken stop)
+    {
+        ServerReply reply = await RequestAsync(new GetAgentRequest(), stop).ConfigureAwait(false);
+        AgentReply? agent = reply as AgentReply;
+        ServerReply? settings =
+            agent is null ? null : await RequestAsync(new GetAutopilotConfigRequest(Stale: true), stop).ConfigureAwait(false);
+        LeaderReport? report =
+            agent is { Status.Leader.IsNone: false } ? await QueryLeaderAsync(stop).ConfigureAwait(false) : null;
+        lock (_gate)
+        {
+            _agent = agent ?? _agent;
+            _settings = settings as AutopilotConfigReply ?? _settings;
+            _leaderReport = report ?? _leaderReport;
+            _silence = (reply as ErrorReply)?.Text ?? "";
+
+            // Stale statistics would be misleading.
+            _commits = report?.Reply.Commits;
+            long now = Milliseconds(time.GetUtcNow());
+            if (report is not null)
+            {
+                _history.Merge(report.Explanation.Events, report.ClockOffset);
+            }
+
+            if (agent is not null)
+            {
+                _leader.Observe(agent, _history, now, _lastPollAt);
+                _members.Observe([.. PolledFacts.PeersOf(agent)], _history, now);
+            }
+
+            ClusterOverview view = BuildView(now);
+            RecordHistory(view, now);
+            Publish(view);
+        }
+    }
+
+    private async Task<LeaderReport?> QueryLeaderAsync(CancellationToken stop)
     {
         Task<ServerReply> state = RequestAsync(new GetAutopilotHealthRequest(), stop);
         Task<ServerReply> explanation = RequestAsync(new GetAutopilotExplanationRequest(), stop);
-        if (await state.ConfigureAwait(false) is AutopilotHealthReply { State: { } last }
-            && await explanation.ConfigureAwait(false) is AutopilotExplanationReply { Explanation: { } details } explained)
-        {
-            _leaderReport = new(Milliseconds(time.GetUtcNow()), last, details);
-            _history.Merge(details.Events, _leaderReport.ClockOffset);
-            return explained.Commits;
-        }
-
-        return null;
+        return await state.ConfigureAwait(false) is AutopilotHealthReply { State: { } last }
+            && await explanation.ConfigureAwait(false) is AutopilotExplanationReply explained
+            ? new(Milliseconds(time.GetUtcNow()), last, explained)
+            : null;
     }
 
-    private void RecordHistory(bool isUnknown, long now)
+    private ClusterOverview BuildView(long now)
+    {
+        ClusterOverview view = new()
+        {
+            Time = now, Server = Server.Name, Region = Server.Region, Silence = _silence, NoLeaderSince = _leader.LeaderlessSince,
+            Gone = _members.Removed, Commits = OverviewBuilder.CommitsOf(_commits),
+        };
+        Dictionary<string, LocalServerState> halted = (control?.Servers ?? [])
+            .Select(static server => (server.Name, server.State)).Where(static server => server.State != LocalServerState.Running)
+            .ToDictionary(StringComparer.Ordinal);
+        return _agent is null ? view : OverviewBuilder.Fill(view, _agent, _leaderReport, _settings, halted);
+    }
+
+    private void RecordHistory(ClusterOverview view, long now)
     {
         if (_lastPollAt is { } before && now - before > GapMax)
         {
             _history.Add(new HistoryState(before, HistoryState.Unknown));
         }
 
-        if (isUnknown)
+        // A removed server has no leader, but its cluster may have one.
+        if (view.Verdict is null || view.IsRemoved)
         {
             _history.Add(new HistoryState(now, HistoryState.Unknown));
         }
@@ -194,9 +220,10 @@ internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider tim
                 _history.Add(new HistoryState(since, HistoryState.Leaderless));
             }
         }
-        else if (_leaderReport is { } report && report.ReceivedAt >= (_lastPollAt ?? 0))
+        else if (view.FailureTolerance is { } tolerance && view.KnownAt >= (_lastPollAt ?? 0))
         {
-            _history.Add(new HistoryState(now, HistoryState.HasLeader, report.FailureTolerance, report.Healthy));
+            bool isHealthy = !view.Servers.Any(static server => server.IsFailing);
+            _history.Add(new HistoryState(now, HistoryState.HasLeader, tolerance, isHealthy));
         }
 
         _history.Trim(now);
@@ -210,16 +237,9 @@ internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider tim
             : JsonSerializer.SerializeToUtf8Bytes(
                 new HistoryView(_history.States, _history.Events), UiJsonContext.Default.HistoryView);
         byte[] now = JsonSerializer.SerializeToUtf8Bytes(view, UiJsonContext.Default.ClusterOverview);
-        Observation observation = new(view.Time, now, history, _history.Version);
-        TaskCompletionSource<Observation> completion;
-        lock (_gate)
-        {
-            completion = _next;
-            _next = NewCompletion();
-            _latest = observation;
-        }
-
-        completion.SetResult(observation);
+        _latest = new(view.Time, now, history, _history.Version);
+        _next.SetResult(_latest);
+        _next = NewCompletion();
     }
 
     // A stopped server rejects the request immediately. The timeout keeps a slow one from blocking the UI.

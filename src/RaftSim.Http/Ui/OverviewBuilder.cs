@@ -1,50 +1,49 @@
 using System.Globalization;
 using RaftSim.Autopilot;
-using RaftSim.Http.Bodies;
+using RaftSim.Http.Verdict;
 using RaftSim.Raft;
+using RaftSim.Runtime;
 using RaftSim.Server;
 
 namespace RaftSim.Http.Ui;
 
-/// <summary>Builds the web UI's view from the polled server's local state and the latest leader report, however stale.</summary>
+/// <summary>Builds the web UI's view from the verdict, the polled server's local state and the latest leader report.</summary>
 internal static class OverviewBuilder
 {
-    /// <summary>Completes a view that so far identifies only the polled server and the time.</summary>
+    /// <summary>Completes a view that so far has only what the poller knows by itself.</summary>
     /// <param name="view">The view.</param>
     /// <param name="agent">The polled server's latest reply about itself.</param>
     /// <param name="report">The latest leader report.</param>
     /// <param name="settings">The polled server's copy of the autopilot settings.</param>
+    /// <param name="halted">The servers of a local cluster that are known not to run, by name.</param>
     public static ClusterOverview Fill(
-        ClusterOverview view, AgentReply? agent, LeaderReport? report, AutopilotConfigReply? settings)
+        ClusterOverview view, AgentReply agent, LeaderReport? report, AutopilotConfigReply? settings,
+        IReadOnlyDictionary<string, LocalServerState> halted)
     {
-        if (agent is null)
+        PolledFacts polled = new(view, agent, report, halted);
+        ClusterStatus status = new(polled.ToFacts(settings?.Config));
+        AutopilotState? state = polled.Report?.State;
+        RaftStatus raft = agent.Status;
+        return view with
         {
-            return view;
-        }
-
-        RaftStatus status = agent.Status;
-        view = view with
-        {
-            Id = status.Self.ToString(),
-            Engine = agent.Setup?.Engine ?? "",
-            Leader = view.NoLeaderSince is null ? status.Leader.ToString() : "",
-            Term = (long)status.Term.Value,
-            Applied = status.Applied.Value,
+            Id = raft.Self.ToString(),
+            Engine = status.Facts.Engine ?? "",
+            Leader = status.Leader is null ? "" : raft.Leader.ToString(),
+            Term = (long)raft.Term.Value,
+            Applied = raft.Applied.Value,
+            KnownAt = report?.ReceivedAt,
+            Verdict = view.Silence is "" ? VerdictOf(status) : null,
+            IsRemoved = status.Facts.OwnReasonKind is MembershipReasonKind.Removed,
+            IsReported = status.HasHealthReport,
+            FailureTolerance = status.FailureTolerance,
+            OptimisticFailureTolerance = state?.OptimisticFailureTolerance ?? 0,
+            Commits = state is null ? null : view.Commits,
+            Servers = [.. status.Peers.Select(server => ServerOf(server, status, polled, report))],
+            Zones = [.. (state?.RedundancyZones ?? []).Select(static zone => new ZoneView(zone.Name, zone.FailureTolerance))],
+            Upgrade = new UpgradeProgress(status).Summary is { } upgrade
+                ? new(upgrade, state?.Upgrade?.Target.Voters.Count ?? 0, state?.Upgrade?.Other.Voters.Count ?? 0)
+                : null,
             Settings = settings is null ? null : SettingsOf(settings),
-            Servers =
-                [.. status.Configuration.Servers.ToArray().Select(server => ServerOf(server, agent, report, settings?.Config))
-                .OrderBy(static server => server.Name, StringComparer.Ordinal)],
-        };
-        view = view with { Reasons = [.. ReasonsOf(agent, view.Servers)] };
-        return report is null ? view : view with
-        {
-            KnownAt = report.ReceivedAt,
-            Healthy = report.Healthy,
-            FailureTolerance = report.FailureTolerance,
-            OptimisticFailureTolerance = report.State.OptimisticFailureTolerance,
-            Problem = report.Explanation.Problem,
-            Zones = [.. report.State.RedundancyZones.Select(static zone => new ZoneView(zone.Name, zone.FailureTolerance))],
-            Upgrade = report.State.Upgrade is { } upgrade ? UpgradeOf(upgrade) : null,
         };
     }
 
@@ -57,97 +56,46 @@ internal static class OverviewBuilder
             commits.MaxLatency.Nanos / 1e6),
     };
 
-    private static IEnumerable<ReasonView> ReasonsOf(AgentReply agent, IReadOnlyList<ServerOverview> servers)
+    private static VerdictView VerdictOf(ClusterStatus status) => new(
+        StatusAdvice.UrgencyOf(status).ToString(),
+        status.Summary,
+        status.VoterSummary,
+        [.. status.Reasons],
+        [.. AutopilotPlans.NotesOf(status).Prepend(status.Facts.Problem).Where(static note => note.Length > 0)],
+        [.. StatusAdvice.For(status)],
+        [.. StatusAdvice.PrecautionsFor(status)]);
+
+    private static ServerOverview ServerOf(StatusServer server, ClusterStatus status, PolledFacts polled, LeaderReport? latest)
     {
-        foreach (MembershipReason reason in agent.Reasons)
-        {
-            yield return new(reason.Kind.ToString(), reason.Message, reason.Remedy);
-        }
+        ServerId id = new(server.Label.Id);
+        ServerExplanation? explanation = polled.ExplanationOf(id);
 
-        if (agent.PendingSkip is { } skip)
+        // Autopilot calls a server healthy that was just halted, or that waits for a skip.
+        bool isConfirmed = explanation?.Health.Healthy == !server.IsFailing;
+        return new()
         {
-            yield return new("Skip", skip.Message, skip.Remedy);
-        }
+            Id = server.Label.Id,
+            Name = server.Name,
+            Address = server.Label.Address,
+            Votes = server.IsVoter,
+            Answers = status.Facts.Servers.Any(one => one.Label == server.Label && one.MemberStatus is "alive"),
+            Health = server.Health,
+            IsFailing = server.IsFailing,
+            Since = isConfirmed ? polled.Report!.ToLocalTime(explanation!.Health.StableSince) : null,
+            Reason = polled.HaltOf(server.Label) ?? (isConfirmed ? explanation!.HealthReason : ""),
+            Outlook = server.Outlook is ServerExplanation.NothingToDo ? "" : server.Outlook,
+            NonVoterReason = server.NonVoterReason,
+            Zone = server.Zone,
+            IsReadReplica = server.Role is "replica",
+            Version = server.Version,
+            UpgradeVersion = server.UpgradeVersion,
+            CodeVersion = server.CodeVersion,
+            Contact = server.LastContact?.Nanos / 1e6,
 
-        string[] differences = [.. servers.Where(static one => one.Divergence.Length > 0)
-            .Select(static one => $"{one.Name} has diverged: {one.Divergence}")];
-        if (differences.Length > 0)
-        {
-            yield return new("Divergence", string.Join(". ", differences), DataRemedies.ForDivergence);
-        }
-    }
-
-    private static ServerOverview ServerOf(
-        ConfiguredServer server, AgentReply agent, LeaderReport? report, AutopilotConfig? settings)
-    {
-        ServerId id = server.Id;
-        AgentMember? member = agent.Members.FirstOrDefault(member => member.Id == id);
-        AutopilotServerState? state = report?.State.Find(id);
-        ServerExplanation? explanation = report?.Explanation.Servers.FirstOrDefault(explained => explained.Id == id);
-        ServerOverview view = new()
-        {
-            Id = id.ToString(),
-            Name = NameOf(member?.Node ?? "", agent, id),
-            Address = server.Address.ToString(),
-            Votes = server.Suffrage == Suffrage.Voter,
-            Answers = member?.Status == NodeStatus.Alive,
-            AwaitsSkip = agent.PendingSkip?.Waiting.Contains(id) == true,
-            Version = member?.Version ?? "",
-            CodeVersion = member?.CodeVersion,
-        };
-        if (state is not null)
-        {
-            view = view with
-            {
-                Zone = settings is null ? "" : ServerTraits.ZoneOf(state.Server, settings),
-                Cause = settings is null ? "" : CauseOf(state, report!.State, settings),
-                Divergence = state.Stats.Divergence is { IsDetected: true } divergence ? divergence.Text : "",
-                IsReadReplica = ServerTraits.IsReadReplica(state.Server),
-                Version = settings is null ? state.Server.Version : ServerTraits.VersionTextOf(state.Server, settings),
-
-                // The stats are all zero for a server that has not reported to this leader yet.
-                Contact = state.Stats == default ? null : (state.PublishedStats ?? state.Stats).LastContact.Nanos / 1e6,
-                LastIndex = state.Stats == default ? null : state.Stats.LastIndex.Value,
-            };
-        }
-
-        return explanation is null ? view : view with
-        {
-            Healthy = explanation.Health.Healthy,
-            Since = report!.ToLocalTime(explanation.Health.StableSince),
-            Reason = explanation.HealthReason,
-            Outlook = explanation.Outlook,
+            // The stats are all zero for a server that has not reported to this leader yet.
+            LastIndex = latest?.State.Find(id)?.Stats is { } stats && stats != default ? stats.LastIndex.Value : null,
         };
     }
-
-    private static string CauseOf(AutopilotServerState server, AutopilotState cluster, AutopilotConfig settings) =>
-        cluster.Find(cluster.Leader)?.Stats is { } leaderStats
-            ? AutopilotEngine.CheckHealth(
-                server.Server.NodeStatus, server.Stats, leaderStats.LastTerm, leaderStats.LastIndex, settings)
-                .ToString()
-            : "";
-
-    // Strips the polled server's region as a suffix, because the name itself may contain dots.
-    private static string NameOf(string node, AgentReply agent, ServerId id)
-    {
-        string region = "." + agent.Members.FirstOrDefault(member => member.Id == agent.Status.Self)?.Region;
-        if (node.Length == 0 || node.StartsWith('('))
-        {
-            return id.ToString();
-        }
-
-        return node.EndsWith(region, StringComparison.Ordinal) ? node[..^region.Length] : node;
-    }
-
-    private static UpgradeView UpgradeOf(UpgradeInfo upgrade) => new(
-        AutopilotUpgradeBody.StatusOf(upgrade.Status),
-        upgrade.TargetVersion,
-        Ids(upgrade.Target.Voters),
-        Ids([.. upgrade.Target.NonVoters, .. upgrade.Target.ReadReplicas]),
-        Ids(upgrade.Other.Voters),
-        Ids([.. upgrade.Other.NonVoters, .. upgrade.Other.ReadReplicas]));
-
-    private static string[] Ids(IReadOnlyList<ServerId> servers) => [.. servers.Select(static server => server.ToString())];
 
     private static SettingsView SettingsOf(AutopilotConfigReply reply) => new()
     {

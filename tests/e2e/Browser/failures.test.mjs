@@ -7,7 +7,7 @@ import { checkAccess, Looks, says, shot, until, withCluster, withPage } from "./
 const states = page => page.locator("#table .state").allTextContents();
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 
-test("A page that hears nothing of its cluster says so", t => withCluster(2, async ([s1], join) => {
+test("A page that hears nothing of its cluster says so", t => withCluster(2, async ([s1, s2], join) => {
   const s3 = await join();
   await t.test("A removed server gives its reason, and no verdict on the cluster", () =>
     withPage(`${s3.url}/ui/`, Looks.light, async page => {
@@ -21,6 +21,13 @@ test("A page that hears nothing of its cluster says so", t => withCluster(2, asy
       assert.doesNotMatch(await page.innerText("#verdict"), /without a leader/);
       await shot(page, "removed-server");
     }, /status of 500/));
+
+  await t.test("Each member says that the removed server still runs", async () => {
+    for (const member of [s1, s2]) {
+      await withPage(`${member.url}/ui/`, Looks.light, page =>
+        says(page, "headline", "Degraded: 1 removed server still running"));
+    }
+  });
 
   await t.test("Without a connection, health is unknown", () => withPage(`${s1.url}/ui/`, Looks.light, async page => {
     await until(async () => (await states(page)).map(state => state.split(" ")[0]).join() === "healthy,healthy");
@@ -39,39 +46,29 @@ test("A page that hears nothing of its cluster says so", t => withCluster(2, asy
 }));
 
 // `raftsim server` has no state machine that diverges or throws. UiStateEndpointTests has what such servers send.
-test("The page names a bad deploy, and gives only the server's advice", t => withCluster(1, async ([server]) => {
+test("The page shows a verdict as text, and its precautions before a stop", () => withCluster(1, async ([server]) => {
   const read = async () => (await fetch(`${server.url}/ui/state`)).json();
-  await until(async () => (await read()).Now.Servers[0]?.Healthy);
-  const state = await read(), [real] = state.Now.Servers;
-  const part = (name, Kind, [second, third], more, use) => t.test(name, () => withPage("about:blank", Looks.light, async page => {
-    const Servers = [real, { ...real, Id: "2", Name: "s2", ...second }, { ...real, Id: "3", Name: "s3", ...third }];
-    const Reasons = [{ Kind, Message: "The cause", Remedy: "The first step." }];
+  await until(async () => (await read()).Now.IsReported);
+  const state = await read(), [real] = state.Now.Servers, step = "The <b>first</b> step.";
+  const Servers = [real, { ...real, Id: "3", Name: "s3", Health: "diverged", IsFailing: true, Reason: "its state differs" }];
+  const Verdict = {
+    Urgency: "Now", Summary: "The <b>verdict</b>", Voters: null, Reasons: ["<b>cause</b>"], Notes: ["<b>note</b>"],
+    Next: [step, "The second."], Precautions: [step] };
+  await withPage("about:blank", Looks.light, async page => {
     await page.addInitScript(() => Object.defineProperty(document, "hidden", { value: true }));
-    const json = { ...state, Now: { ...state.Now, Servers, Reasons, ...more } };
-    await page.route("**/ui/state", route => route.fulfill({ json }));
+    await page.route("**/ui/state", route => route.fulfill({ json: { ...state, Now: { ...state.Now, Servers, Verdict } } }));
     await page.goto(`${server.url}/ui/`);
-    await says(page, "detail", "The cause.");
+    await says(page, "detail", "Reason: <b>cause</b>\nNote: <b>note</b>");
     assert.equal(await page.textContent("#act"), "Act now");
-    assert.equal(await page.textContent("#advice"), "The first step.");
-    await use(page);
-  }, /status of 429/));
-
-  await part("A divergence", "Divergence", [{}, { Healthy: false, Divergence: "its state differs" }], {}, async page => {
-    assert.equal(await page.textContent("#headline"), "The servers' states have diverged");
-    assert.match(await page.innerText(".row.ill"), /s3[^]*diverged\s+its state differs/);
+    assert.equal(await page.textContent("#headline"), Verdict.Summary);
+    assert.equal(await page.innerText("#advice"), `${step}\nThe second.`);
+    assert.match(await page.innerText(".row.ill"), /s3[^]*diverged.*\s+its state differs/);
     for (const name of ["Remove… s3", "Safe to stop? s1"]) {
       await button(page, name).click();
-      await page.getByRole("dialog").getByText("The first step.").waitFor();
+      await page.getByRole("dialog").getByText(step).waitFor();
       await page.keyboard.press("Escape");
     }
-  });
-
-  for (const [name, more] of [["with", {}], ["without", { Leader: "", NoLeaderSince: 0 }]]) {
-    await part(`A pending skip ${name} a leader`, "Skip", [{ AwaitsSkip: true }, {}], more, async page => {
-      assert.equal(await page.textContent("#headline"), "Servers wait to skip a poison command");
-      assert.match(await page.innerText(".row.ill"), /s2[^]*awaits-skip/);
-    });
-  }
+  }, /status of 429/);
 }));
 
 const Failures = [
@@ -146,7 +143,7 @@ test("The page says which permission a token lacks, and when it is not valid", t
   });
 
   await part("A token with only operator:read", reader.SecretID, async page => {
-    await says(page, "headline", "is the only voter");
+    await says(page, "headline", "Healthy: 1 server, 1 voter");
     for (const text of [
       "transfer leadership or remove servers: that needs a management token.",
       "change the settings: that needs the permission operator:write.",
@@ -162,7 +159,7 @@ test("The page says which permission a token lacks, and when it is not valid", t
   await part("A token that is deleted", reader.SecretID, async page => {
     await page.clock.install();
     await page.reload();
-    await says(page, "headline", "is the only voter");
+    await says(page, "headline", "Healthy: 1 server, 1 voter");
     await send("DELETE", `token/${reader.AccessorID}`, undefined, admin);
     await page.waitForSelector("#entry:not([hidden])");
     await page.clock.runFor(2_000);

@@ -31,7 +31,7 @@ test("The page of a killed server works, and can restart it", () => withLab(url 
   assert.ok((await fetch(new URL("/v1/var/greeting", url), { method: "PUT", body: '{"Items":{"a":"hello"}}' })).ok);
   await button("Kill s1").click();
   await button("Start s1").waitFor();
-  await page.waitForFunction(() => document.getElementById("detail").textContent.includes("s1"), null, { timeout: 60_000 });
+  await page.waitForFunction(() => /\bs1\b/.test(document.getElementById("advice").textContent), null, { timeout: 60_000 });
   await page.getByRole("button", { name: /^greeting/ }).click();
   assert.equal(await page.getByLabel("Value").inputValue(), "hello");
   await page.getByLabel("Value").fill("still here");
@@ -56,7 +56,9 @@ test("A killed server is shown as down at once", () => withLab(url => withPage(u
     await says(page, "act", "Nothing to do");
     const start = page.getByRole("button", { name: `Start ${name}` });
     await page.getByRole("button", { name: `Kill ${name}` }).click();
-    assert.doesNotMatch(await page.getByRole("row").filter({ has: start }).innerText(), /leader|\bhealthy|alive/);
+    const row = page.getByRole("row").filter({ has: start });
+    await row.getByText("it is stopped").waitFor();
+    assert.doesNotMatch(await row.innerText(), /leader|\bhealthy|alive/);
     assert.notEqual(await page.textContent("#act"), "Nothing to do");
     await start.click();
   }
@@ -64,7 +66,7 @@ test("A killed server is shown as down at once", () => withLab(url => withPage(u
 
 test("With two of four voters killed, the page says at once that the quorum is lost", () => withLab(url =>
   withPage(url, Looks.light, async page => {
-    await says(page, "detail", "4 servers, all healthy");
+    await says(page, "headline", "Healthy: 4 servers, 4 voters");
     // The history dates a failure back to an earlier poll, so only a span of several polls is sure to stay.
     await page.waitForFunction(() => {
       const strip = document.getElementById("strip"), bar = strip.querySelector(".safe");
@@ -78,8 +80,9 @@ test("With two of four voters killed, the page says at once that the quorum is l
       await page.getByRole("button", { name: `Kill ${name}` }).click();
       await page.getByRole("button", { name: `Start ${name}` }).waitFor();
     }
-    assert.equal(await page.textContent("#headline"), "The quorum is lost");
-    assert.equal(await page.textContent("#advice"), `Bring ${names.join(" or ")} back.`);
+    await says(page, "headline", "reaches 2 of 4 voters, and an election needs 3");
+    assert.equal(await page.textContent("#act"), "Act now");
+    assert.match(await page.textContent("#advice"), new RegExp(`^Start whichever is stopped.*: ${names.join(", ")}\\.`));
     assert.doesNotMatch(await page.innerText("#table"), /leader|healthy/);
     await says(page, "hour-text", "without a leader");
     assert.ok(await page.locator("#strip .safe").first().isVisible());

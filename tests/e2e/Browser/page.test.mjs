@@ -16,7 +16,7 @@ const row = (page, name) => page.getByRole("row").filter({ has: page.getByText(n
 test("The page reports lost servers, without errors or accessibility problems", () => withCluster(3, async servers => {
   for (const look of Object.values(Looks)) {
     await open(servers[0], look, async page => {
-      await says(page, "headline", "The cluster is healthy");
+      await says(page, "headline", "Healthy: 3 servers, 3 voters");
       await checkAccess(page);
       await checkWidth(page);
     });
@@ -26,20 +26,21 @@ test("The page reports lost servers, without errors or accessibility problems", 
     await says(page, "tolerance", "1");
     assert.match(await page.textContent("#term"), /^[1-9]\d*$/);
     await servers[2].stop();
-    await says(page, "headline", "One more failure stops the cluster");
+    await says(page, "headline", "Degraded: 1 of 3 servers not healthy (1 failed)");
+    await says(page, "act", "Act soon");
     await says(page, "tolerance", "0");
-    await says(page, "detail", "s3 has been unhealthy");
-    await says(page, "detail", "is marked as failed");
+    await says(page, "detail", "2 of 3 healthy, 2 needed");
+    assert.match(await row(page, "s3").innerText(), /failed for \d+ s\s+it is marked as failed/);
     await checkAccess(page);
     assert.equal(await page.locator("#table .name").first().textContent(), "s3");
     await picture(page, "page");
     await servers[1].stop();
-    await says(page, "headline", "No leader for");
-    await says(page, "advice", "Start s2");
-    await says(page, "spoken", "Act now. No leader since");
+    await says(page, "headline", "No leader: s1 reaches 1 of 3 voters, and an election needs 2 (for ");
+    await says(page, "advice", "has removed it: s2, s3.");
+    await says(page, "spoken", "Act now. No leader: s1 reaches 1 of 3 voters, and an election needs 2, since");
     await checkAccess(page);
     await servers[1].start();
-    await says(page, "headline", "One more failure stops the cluster");
+    await says(page, "headline", "Degraded: 1 of 3");
   });
 }, "--cleanup-dead-servers", "false"));
 
@@ -134,7 +135,7 @@ test("A strict setting is saved after its cost was shown, and the advice names i
     await page.click("#save");
     await page.click("#question-yes");
     await says(page, "settings-result", "Saved.");
-    await says(page, "headline", "are running but unhealthy");
+    await says(page, "headline", "2 no-contact");
     await says(page, "advice", "LastContactThreshold 1µs is too short");
   });
 }));
@@ -187,12 +188,12 @@ test("The page asks for a token, keeps it in the tab only, and hides forbidden a
     await shot(page, "token-mistyped");
     await page.fill("#token", "read-read-read-read");
     await page.keyboard.press("Enter");
-    await says(page, "headline", "is the only voter");
+    await says(page, "headline", "Healthy: 1 server, 1 voter");
     assert.equal(await page.locator("#save").isVisible(), false);
     assert.equal(await page.getByRole("button", { name: /^Remove/ }).count(), 0);
     assert.equal(await page.evaluate(() => localStorage.length + document.cookie.length), 0);
     await page.reload();
-    await says(page, "headline", "is the only voter");
+    await says(page, "headline", "Healthy: 1 server, 1 voter");
     await page.click("#forget");
     await page.waitForSelector("#entry:not([hidden])");
   }, /status of 403/), "--acl-file", file);
@@ -214,7 +215,7 @@ test("A page in the background holds no connection, and is live again when it is
 // Shows a state of 25 servers that is made from the real one of a single server. `fail` makes some of them unhealthy.
 async function withMany(server, look, use) {
   const read = async () => (await fetch(`${server.url}/ui/state`)).json();
-  await until(async () => (await read()).Now.Servers[0]?.Healthy);
+  await until(async () => (await read()).Now.Servers[0]?.Health === "healthy");
   const { Access, Now } = await read(), [real] = Now.Servers;
   const Past = { States: [{ Since: Now.Time - 90_000, State: "led", FailureTolerance: 12 }], Events: [] };
   const Commits = { Span: 10_000, Count: 12_345, Mean: 1.234, Longest: 2_500 };
@@ -227,9 +228,11 @@ async function withMany(server, look, use) {
     await page.goto(`${server.url}/ui/`);
     await use(page, async (...ill) => {
       const Servers = Array.from({ length: 25 }, (_, i) => `s${i + 1}`).sort().map(Name => ({
-        ...real, Name, Id: Name === "s1" ? real.Id : Name, Healthy: !ill.includes(Name), Answers: !ill.includes(Name) }));
+        ...real, Name, Id: Name === "s1" ? real.Id : Name, IsFailing: ill.includes(Name), Answers: !ill.includes(Name),
+        Health: ill.includes(Name) ? "failed" : "healthy" }));
       Past.Events = ill.map(name => ({ Time: Now.Time, Kind: "health", Server: name, Text: `${name} is unhealthy: it is slow` }));
-      const message = { Access, Past, Now: { ...Now, Servers, Commits, FailureTolerance: 12 - ill.length } };
+      const Verdict = { ...Now.Verdict, Next: ill.map(name => `Start ${name}.`) };
+      const message = { Access, Past, Now: { ...Now, Verdict, Servers, Commits, FailureTolerance: 12 - ill.length } };
       await page.evaluate(text => globalThis.feed.enqueue(`data: ${text}\n\n`), JSON.stringify(message));
       await page.waitForFunction(count => document.querySelectorAll("#table .row").length === 26
         && document.querySelectorAll(".row.ill").length === count, ill.length);

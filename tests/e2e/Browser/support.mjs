@@ -122,7 +122,7 @@ async function freePorts(count) {
 
 // Starts servers, each a process of its own, and hands them to `use` when the cluster is healthy. `url` is the HTTP address of a
 // server; `stop` kills its process, and `start` starts it again with its data. The options are those of `raftsim server`.
-// `use` also gets a function that starts one more server, which joins the others.
+// `use` also gets a function that starts one more server, with further options, which joins the others.
 export async function withCluster(count, use, ...options) {
   const ports = await freePorts(2 * count), home = await mkdtemp(join(folder, "cluster-"));
   const peers = Array.from({ length: count }, (_, i) => `s${i + 1}=127.0.0.1:${ports[2 * i + 1]}`);
@@ -134,9 +134,9 @@ export async function withCluster(count, use, ...options) {
     await Promise.all(servers.map(server => server.start()));
     // 403: it asks for a token.
     await until(async () => [200, 403].includes((await fetch(`${servers[0].url}/v1/operator/autopilot/health`)).status));
-    await use(servers, async () => {
+    await use(servers, async (...more) => {
       const [http, rpc] = await freePorts(2);
-      servers.push(makeServer(`s${servers.length + 1}`, http, rpc, home, shared));
+      servers.push(makeServer(`s${servers.length + 1}`, http, rpc, home, [...shared, ...more]));
       await servers.at(-1).start();
       return servers.at(-1);
     });

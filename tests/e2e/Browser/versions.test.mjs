@@ -1,7 +1,8 @@
 // The builds that the live page shows.
 
+import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkWidth, Looks, until, withCluster, withPage } from "./support.mjs";
+import { checkWidth, Looks, says, shot, until, withCluster, withPage } from "./support.mjs";
 
 test("The table shows each server's CodeVersion", () => withCluster(3, async servers => {
   for (const look of Object.values(Looks)) {
@@ -12,3 +13,17 @@ test("The table shows each server's CodeVersion", () => withCluster(3, async ser
     });
   }
 }));
+
+test("An upgrade shows each build, why a server has no vote, and the step that it waits for", () =>
+  withCluster(1, async ([s1], join) => {
+    await join("--upgrade-version", "2.0.0", "--non-voting-server");
+    await withPage(`${s1.url}/ui/`, Looks.phone, async page => {
+      await says(page, "advice", "To continue the upgrade to 2.0.0, start");
+      await says(page, "upgrade-text", "To 2.0.0: autopilot waits until there are enough new servers");
+      await says(page, "table", "No vote: read replica");
+      const cell = page.getByRole("cell").filter({ hasText: "UpgradeVersion 2.0.0" });
+      assert.match(await cell.textContent(), /^0\.\d+\.\d+/);
+      await checkWidth(page);
+      await shot(page, "upgrade");
+    });
+  }, "--enable-custom-upgrades"));

@@ -19,6 +19,9 @@ internal sealed class ClusterControl(
 {
     private int _isAdding;
 
+    /// <summary>Raised when an action has changed the state of a server.</summary>
+    public event EventHandler? Changed;
+
     /// <summary>The servers.</summary>
     public IReadOnlyList<LocalServer> Servers => cluster.Servers;
 
@@ -58,6 +61,7 @@ internal sealed class ClusterControl(
             }
 
             await execution.WaitAsync(cancellationToken).ConfigureAwait(false);
+            Changed?.Invoke(this, EventArgs.Empty);
             return null;
         }
         catch (Exception e) when (e is InvalidOperationException or ServerFailedException)

@@ -1,21 +1,19 @@
 // What an action costs the cluster, shown before it is done. Pure functions.
 
-import { names } from "./causes.js";
-import { majorityOf, UsualContact, votersOf } from "./verdict.js";
-import { count, millisecondsOf } from "./words.js";
+import { count, millisecondsOf, shortListText } from "./words.js";
 
-const healthyOf = voters => voters.filter(server => server.Healthy !== false).length;
-const toleranceOf = (voters, healthy) => healthy - majorityOf(voters);
+// The default of LastContactThreshold.
+const UsualContact = 200;
+
+const votersOf = now => now.Servers.filter(server => server.Votes);
+const healthyOf = voters => voters.filter(server => !server.IsFailing).length;
+const toleranceOf = (voters, healthy) => healthy - Math.floor(voters / 2) - 1;
 const survives = tolerance => tolerance === 0 ? "survives no further failure" : `survives ${count(tolerance, "more failure")}`;
-
-/** The remedies that come before the stop or removal of any server, because it may have the only correct state. */
-export const precautionsOf = now =>
-  now.Reasons.filter(reason => ["Skip", "Divergence"].includes(reason.Kind)).map(reason => reason.Remedy);
 
 export function costOfRemoval(now, server) {
   const voters = votersOf(now), left = voters.filter(other => other.Id !== server.Id);
   const before = toleranceOf(voters.length, healthyOf(voters)), after = toleranceOf(left.length, healthyOf(left));
-  const costs = precautionsOf(now);
+  const costs = [...now.Verdict?.Precautions ?? []];
   if (!server.Votes) {
     costs.push(`${server.Name} is not a voter: removing it does not change the failure tolerance.`);
   } else if (left.length === 0) {
@@ -37,7 +35,7 @@ export function costOfRemoval(now, server) {
 export function costOfTransfer(now, server) {
   const leader = now.Servers.find(other => other.Id === now.Leader);
   const costs = [`Writes pause briefly while ${server.Name} takes over${leader ? ` from ${leader.Name}` : ""}.`];
-  if (server.Healthy === false) {
+  if (server.IsFailing) {
     costs.push(`${server.Name} is unhealthy: it may not be able to take over. In that case nothing changes.`);
   }
   return costs;
@@ -98,13 +96,13 @@ export function costOfSettings(now, before, after) {
 }
 
 function costOfStrictness(now, before, after) {
-  const followers = now.Servers.filter(server => server.Id !== now.Leader && server.Healthy);
+  const followers = now.Servers.filter(server => server.Id !== now.Leader && server.Health === "healthy");
   const costs = [], silence = millisecondsOf(after.LastContactThreshold);
   if (silence < millisecondsOf(before.LastContactThreshold)) {
-    const late = followers.filter(server => server.Contact > silence);
+    const late = followers.filter(server => server.Contact > silence).map(server => server.Name);
     costs.push(`A server that has not heard from the leader for ${after.LastContactThreshold} counts as unhealthy, `
       + "even if it is running. "
-      + (late.length > 0 ? `That would now be true of ${names(late)}.` : `The default is ${UsualContact}ms.`));
+      + (late.length > 0 ? `That would now be true of ${shortListText(late)}.` : `The default is ${UsualContact}ms.`));
   }
   if (Number(after.MaxTrailingLogs) < Number(before.MaxTrailingLogs)) {
     costs.push(`A server that is more than ${after.MaxTrailingLogs} log entries behind is unhealthy, even if it is running.`);

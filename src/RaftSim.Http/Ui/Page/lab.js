@@ -2,7 +2,6 @@
 
 import { byId, make, say } from "./dom.js";
 import { ask } from "./feed.js";
-import { isQuorumLost, majorityOf } from "./verdict.js";
 
 const Actions = {
   running: [["kill", "Kill"], ["pause", "Pause"], ["cut-off", "Cut off"]],
@@ -18,29 +17,6 @@ let canAdd = false;
 
 export const labOf = () => servers;
 export const canAddServer = () => canAdd;
-
-/** Corrects the leader's report, which calls a halted server healthy until the failure timeout. */
-export function withLabStates(now, time) {
-  const haltOf = server => servers.find(one => one.Name === server.Name && one.State !== "running");
-  const sinceOf = halt => time - (performance.now() - halt.SeenAt);
-
-  // A single voter keeps its quorum when it is cut off.
-  const isHalted = server => haltOf(server)
-    && !(haltOf(server).State === "cut-off" && server.Votes && now.Servers.every(other => other === server || !other.Votes));
-  const all = now.Servers.map(server => !isHalted(server) ? server : {
-    ...server, IsHalted: true, Answers: false, Healthy: false, Cause: "NotAlive",
-    Reason: `it is ${haltOf(server).State.replace("-", " ")}`,
-    Since: Math.min(sinceOf(haltOf(server)), server.Healthy === false ? server.Since : Infinity),
-  });
-  const voters = all.filter(server => server.Votes);
-  const spare = voters.filter(server => server.Healthy).length - majorityOf(voters.length);
-  const leader = now.Servers.find(server => server.Id === now.Leader && isHalted(server));
-  return {
-    ...now, Servers: all, FailureTolerance: Math.max(0, Math.min(now.FailureTolerance, spare)),
-    ...leader ? { Leader: "", NoLeaderSince: sinceOf(haltOf(leader)) } : {},
-    ...isQuorumLost({ Servers: all }) ? { Leader: "" } : {},
-  };
-}
 
 /** Where the page of another server is; null if that is not known. */
 export function pageOf(name) {
@@ -63,10 +39,7 @@ export async function openLab(changed) {
 function take(reply, changed) {
   if (reply.ok) {
     const lab = JSON.parse(reply.text);
-    servers = lab.Servers.map(server => ({
-      ...server,
-      SeenAt: servers.find(one => one.Name === server.Name && one.State === server.State)?.SeenAt ?? performance.now(),
-    }));
+    servers = lab.Servers;
     canAdd = lab.CanAdd;
     changed();
   }

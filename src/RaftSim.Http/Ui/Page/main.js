@@ -1,12 +1,13 @@
 // Puts the page together: follows the server, and shows what it says.
 
+import { showBanner } from "./banner.js";
 import { showCommits } from "./commits.js";
 import { costOfJoin } from "./cost.js";
 import { blame, byId, say, show } from "./dom.js";
 import { askForToken } from "./entry.js";
 import { ask, follow, setToken, token } from "./feed.js";
-import { isRemoved, onlyCurrent } from "./known.js";
-import { openLab, withLabStates } from "./lab.js";
+import { onlyCurrent } from "./known.js";
+import { openLab } from "./lab.js";
 import { steadily } from "./order.js";
 import { showEvents, showHour, tickEvents } from "./past.js";
 import { confirm } from "./question.js";
@@ -14,8 +15,7 @@ import { showServers } from "./servers.js";
 import { showSettings } from "./settings.js";
 import { showUpgrade } from "./upgrade.js";
 import { showVariables } from "./variables.js";
-import { isQuorumLost, judge, judgeLost } from "./verdict.js";
-import { clockText, compareNames, lacksText, plainText, spanText, whyNoAddress } from "./words.js";
+import { compareNames, lacksText, whyNoAddress } from "./words.js";
 
 let access = { NeedsToken: false, MayConfigure: false, MayManage: false, MayJoin: false };
 let now = null;
@@ -30,7 +30,7 @@ let lost = null;
 /** The time by the clock of the server. */
 const time = () => now.Time + performance.now() - receivedAt;
 
-const current = () => onlyCurrent(withLabStates(now, time()), lost !== null);
+const current = () => onlyCurrent(now, lost !== null);
 
 function take(message) {
   if (message.Access) {
@@ -87,40 +87,17 @@ function tick() {
 
 function showPresent() {
   const view = current();
-  const verdict = lost ? judgeLost(view, time(), lost) : judge(view, time());
-  const since = verdict.since === undefined ? "" : ` for ${spanText(time() - verdict.since)}`;
-  byId("verdict").dataset.tone = verdict.tone;
-  byId("icon").href = `${verdict.tone}.svg`;
-  document.title = `${verdict.title} – ${now.Server}`;
-  say(byId("act"), verdict.act);
-  say(byId("headline"), verdict.title + since);
-  say(byId("detail"), verdict.detail);
-  say(byId("advice"), verdict.advice);
-
-  // Spoken only when it changes: no screen reader should count seconds.
-  const from = verdict.since === undefined ? "" : ` since ${clockText(verdict.since, time())}`;
-  say(byId("spoken"), `${verdict.act}. ${verdict.title}${from}.`);
+  showBanner(now, time(), lost);
   say(byId("link"), lost ? "not live" : "live");
   byId("link").className = lost ? "link lost" : "link";
   byId("all").classList.toggle("old", !view.IsReported);
   say(byId("tolerance"), String(view.FailureTolerance ?? "–"));
   say(byId("term"), view.IsBlind ? "–" : String(view.Term));
-  showReasons(view, verdict);
   showServers(view, time(), access);
   showCommits(view.Commits);
-  show(byId("hour"), !isRemoved(view));
-
-  // The server's history lags behind the lab.
-  const leaderless = { Since: now.Time, State: "leaderless", FailureTolerance: 0 };
-  const states = !view.IsBlind && isQuorumLost(view) ? [...past.States, leaderless] : past.States;
-  showHour(states, time(), lost ? now.Time : time());
+  show(byId("hour"), !view.IsRemoved);
+  showHour(past.States, time(), lost ? now.Time : time());
   tickEvents(time());
-}
-
-// Those that the verdict does not give.
-function showReasons(view, verdict) {
-  const reasons = view.IsBlind ? [] : view.Reasons.filter(reason => reason.Remedy !== verdict.advice);
-  say(byId("reasons"), reasons.map(reason => `${plainText(reason.Message, view.Region)}. ${reason.Remedy}`).join("\n"));
 }
 
 async function run() {

@@ -1,8 +1,7 @@
 // The last hour: how many failures the cluster would have survived, and what happened.
 
-import { mergedEvents } from "./causes.js";
 import { byId, make, say, show } from "./dom.js";
-import { clockText, spanText, plainText } from "./words.js";
+import { clockText, compareNames, listText, plainText, spanText } from "./words.js";
 
 const Hour = 3_600_000;
 const Few = 12;
@@ -10,6 +9,10 @@ const Width = 3_600;
 const Height = 30;
 const BarMin = 4;
 const Kinds = { health: "health", action: "autopilot", refusal: "not done", leader: "leader", member: "member" };
+
+// Autopilot reports health every two seconds.
+const AtOnce = 1_000;
+const Plurals = { "it is": "they are", "it has": "they have", "it was": "they were", its: "their" };
 
 let isAll = false;
 
@@ -70,6 +73,25 @@ export function showHour(states, now, seen) {
   say(byId("hour-start"), agoText(length));
   say(byId("hour-middle"), agoText(length / 2));
   say(byId("hour-text"), hourText(spans));
+}
+
+const plural = text => text.replace(/\b(it is|it has|it was|its)\b/g, singular => Plurals[singular]);
+
+// Makes one event of those that report the same change of health for several servers at once.
+function mergedEvents(events) {
+  const partsOf = event => event.Kind === "health" && event.Server ? /^(\S+) is (.*)/.exec(event.Text) : null;
+  const runs = [];
+  for (const event of events) {
+    const first = runs.at(-1)?.[0], [, name, rest] = partsOf(event) ?? [];
+    const isSame = first && rest && partsOf(first)?.[2] === rest && event.Time - first.Time < AtOnce;
+    if (isSame) {
+      runs.at(-1).push({ ...event, name });
+    } else {
+      runs.push([{ ...event, name }]);
+    }
+  }
+  return runs.map(run => run.length === 1 ? run[0] : {
+    ...run[0], Text: `${listText(run.map(event => event.name).sort(compareNames))} are ${plural(partsOf(run[0])[2])}` });
 }
 
 /** Lists the events, the newest first. */

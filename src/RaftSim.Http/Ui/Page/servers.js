@@ -1,14 +1,12 @@
 // The list of servers. Rows stay the same elements, so that focus and selection survive each update.
 
-import { costOfRemoval, costOfTransfer, precautionsOf } from "./cost.js";
+import { costOfRemoval, costOfTransfer } from "./cost.js";
 import { arrange, byId, make, say, show } from "./dom.js";
 import { ask } from "./feed.js";
-import { isRemoved } from "./known.js";
 import { canAddServer, labActions, labOf, pageOf } from "./lab.js";
 import { inOrder } from "./order.js";
 import { confirm, inform, informOfFailure } from "./question.js";
-import { goneText } from "./verdict.js";
-import { clockText, count, groupsOf, lacksText, plainText, shortListText, spanText } from "./words.js";
+import { clockText, count, groupsOf, lacksText, plainText, shortListText, spansText, spanText } from "./words.js";
 
 const Columns = ["Server", "Health", "Vote", "Zone", "Version", "Log", "Contact", "Actions"];
 const rows = new Map();
@@ -18,35 +16,31 @@ const head = make("div", { role: "row", className: "row head" }, ...Columns.map(
 // With more servers than this, the rows of healthy ones are short.
 const Few = 7;
 
-// The same words as in `raftsim status`.
-const troubleOf = server => server.Divergence ? "diverged" : server.AwaitsSkip && server.Answers ? "awaits-skip" : "";
-const isIll = (server, now) => !server.IsOutside && !now.IsBlind
-  && (troubleOf(server) !== "" || (now.IsReported ? server.Healthy === false : !server.Answers));
-
 function makeRow(id) {
   const cells = Columns.map(column =>
     make("div", { role: "cell", className: `cell ${column.toLowerCase()}`, "data-label": column }));
   const element = make("div", { role: "row", className: "row" }, ...cells);
   const [name, health, vote, zone, version, log, contact, actions] = cells;
   const row = { element, id, vote, zone, log, contact,
-    release: make("div"), code: make("div", { className: "small" }),
+    release: make("div"), custom: make("div", { className: "small" }), code: make("div", { className: "small" }),
     name: make("a", { className: "name" }),
     badge: make("span", { className: "badge" }), here: make("span", { className: "here" }),
     address: make("span", { className: "small address" }), state: make("span", { className: "state" }),
     reason: make("span", { className: "small reason" }), outlook: make("span", { className: "small outlook" }),
+    noVote: make("span", { className: "small outlook" }),
     lead: make("button", { type: "button", textContent: "Make leader" }),
     check: make("button", { type: "button", textContent: "Safe to stop?" }),
     remove: make("button", { type: "button", textContent: "Remove…" }), lab: make("span", { className: "lab" }) };
   name.append(row.name, row.badge, row.here, row.address);
-  health.append(row.state, row.reason, row.outlook);
-  version.append(row.release, row.code);
+  health.append(row.state, row.reason, row.outlook, row.noVote);
+  version.append(row.release, row.custom, row.code);
   actions.append(row.check, row.lead, row.remove, row.lab);
   return row;
 }
 
 function fill(row, server, now, time, access) {
   const isLeader = server.Id === now.Leader, isKnown = now.IsReported;
-  row.element.classList.toggle("ill", isIll(server, now));
+  row.element.classList.toggle("ill", server.IsFailing);
   say(row.name, server.Name);
   const page = pageOf(server.Name);
   if (page && server.Name !== now.Server) {
@@ -56,11 +50,12 @@ function fill(row, server, now, time, access) {
   say(row.badge, isLeader ? "leader" : "");
   say(row.here, server.Name === now.Server ? "this page" : "");
   say(row.address, server.Address);
-  say(row.vote, server.Votes ? "yes" : server.IsReadReplica ? "never" : "no");
+  say(row.vote, server.IsOutside ? "" : server.Votes ? "yes" : server.IsReadReplica ? "never" : "no");
   row.vote.classList.toggle("weak", !server.Votes);
   fillHealth(row, server, now, time);
   say(row.zone, server.Zone);
   say(row.release, server.Version);
+  say(row.custom, server.UpgradeVersion && `UpgradeVersion ${server.UpgradeVersion}`);
   say(row.code, server.IsOutside ? "" : `CodeVersion ${server.CodeVersion ?? "unknown"}`);
   say(row.log, logText(server, now));
   say(row.contact, isLeader ? "" : contactText(server));
@@ -89,7 +84,7 @@ async function checkStop(server, now) {
     const title = verdict === "NoWorse"
       ? `Stopping ${server.Name} makes nothing worse`
       : `${server.Name} is ${reply.json.SafeToStop ? "safe" : "not safe"} to stop now`;
-    inform(title, [`${plainText(reply.json.Reason, now.Region)}.`, ...precautionsOf(now)]);
+    inform(title, [`${plainText(reply.json.Reason, now.Region)}.`, ...now.Verdict?.Precautions ?? []]);
   } else {
     informOfFailure(`Could not check whether ${server.Name} is safe to stop`, reply.text);
   }
@@ -102,21 +97,12 @@ function offer(button, isOffered) {
   }
 }
 
-// Without a leader nobody judges health: what this server hears is all there is.
 function fillHealth(row, server, now, time) {
-  if (troubleOf(server)) {
-    row.state.dataset.state = "unhealthy";
-    say(row.state, troubleOf(server));
-    say(row.reason, plainText(server.Divergence, now.Region));
-    say(row.outlook, "");
-    return;
-  }
-  const state = server.Healthy !== null ? (server.Healthy ? "healthy" : "unhealthy")
-    : now.IsBlind ? "unknown" : server.Answers ? "reachable" : "unreachable";
-  row.state.dataset.state = state;
-  say(row.state, server.Since === null ? state : `${state} for ${spanText(time - server.Since)}`);
+  row.state.dataset.state = server.IsFailing ? "bad" : server.Health === "unknown" || server.IsOutside ? "unknown" : "good";
+  say(row.state, server.Since === null ? server.Health : `${server.Health} for ${spanText(time - server.Since)}`);
   say(row.reason, plainText(server.Reason, now.Region));
-  say(row.outlook, ["", "nothing to do"].includes(server.Outlook) ? "" : `Autopilot: ${plainText(server.Outlook, now.Region)}`);
+  say(row.outlook, server.Outlook && `Autopilot: ${plainText(server.Outlook, now.Region)}`);
+  say(row.noVote, server.NonVoterReason && `No vote: ${server.NonVoterReason}`);
 }
 
 function logText(server, now) {
@@ -130,7 +116,6 @@ function logText(server, now) {
 
 // A dead server's last report says nothing of now.
 const contactText = server => server.Contact === null || !server.Answers ? ""
-  : server.Contact < 0 ? "never"
   : server.Contact < 1_000 ? `${Math.round(server.Contact)} ms ago` : `${spanText(server.Contact)} ago`;
 
 async function send(method, path) {
@@ -143,13 +128,17 @@ function asOfText(now, time) {
     return "";
   }
   return now.KnownAt === null ? "no leader has reported yet"
-    : `${now.IsBlind ? "votes, " : ""}logs and versions as of ${clockText(now.KnownAt, time)}`;
+    : `${now.IsBlind ? "votes, versions and " : ""}logs as of ${clockText(now.KnownAt, time)}`;
 }
 
 const rightsText = access => [
   !access.MayManage && "This token may not transfer leadership or remove servers: that needs a management token.",
   access.HasLab && !access.MayConfigure && lacksText("add, kill, pause or cut off servers", "operator:write"),
 ].filter(Boolean).join("\n");
+
+const goneText = ({ Gone }, time) => Gone.length === 0 ? ""
+  : `${shortListText(Gone.map(server => server.Name))} ${Gone.length === 1 ? "was" : "were"} removed `
+    + `${spansText(Gone.map(server => time - server.Time))} ago.`;
 
 function zonesText(now) {
   const zones = groupsOf(now.Zones, zone => zone.FailureTolerance).map(group =>
@@ -163,10 +152,10 @@ function zonesText(now) {
 export function showServers(now, time, access) {
   const table = byId("table");
   const outside = labOf().filter(server => !now.Servers.some(member => member.Name === server.Name)).map(server => ({
-    Id: server.Name, Name: server.Name, Address: "", Votes: false, Answers: false, Healthy: null, Since: null, Reason: "",
-    Outlook: "", Zone: "", Version: "", Contact: null, LastIndex: null, IsOutside: true,
-    IsHalted: server.State !== "running" }));
-  const all = inOrder([...now.Servers, ...outside], server => isIll(server, now) ? 0 : server.IsHalted ? 1 : 2);
+    Id: server.Name, Name: server.Name, Address: "", Votes: false, Answers: false, IsFailing: false, Since: null, Reason: "",
+    Health: now.IsBlind ? "unknown" : "not in the cluster", Outlook: "", NonVoterReason: "", Zone: "", Version: "",
+    UpgradeVersion: "", Contact: null, LastIndex: null, IsOutside: true, IsHalted: server.State !== "running" }));
+  const all = inOrder([...now.Servers, ...outside], server => server.IsFailing ? 0 : server.IsHalted ? 1 : 2);
   for (const id of rows.keys()) {
     if (!all.some(server => server.Id === id)) {
       rows.delete(id);
@@ -176,13 +165,7 @@ export function showServers(now, time, access) {
     if (!rows.has(server.Id)) {
       rows.set(server.Id, makeRow(server.Id));
     }
-    const row = rows.get(server.Id);
-    fill(row, server, now, time, access);
-    if (server.IsOutside ? !now.IsBlind : isRemoved(now) && server.Id === now.Id) {
-      say(row.vote, "");
-      say(row.state, server.IsOutside ? "not in the cluster" : "removed");
-      row.state.dataset.state = "unknown";
-    }
+    fill(rows.get(server.Id), server, now, time, access);
   });
   arrange(table, [head, ...all.map(server => rows.get(server.Id).element)]);
   table.classList.toggle("many", all.length > Few);
@@ -194,5 +177,4 @@ export function showServers(now, time, access) {
   show(byId("add"), access.MayConfigure && canAddServer());
   say(byId("gone"), goneText(now, time));
   say(byId("zones"), zonesText(now));
-  say(byId("problem"), now.Problem);
 }

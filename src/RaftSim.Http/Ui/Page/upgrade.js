@@ -1,29 +1,17 @@
-// How far an upgrade is.
+// How far an upgrade is. The verdict has the step that it waits for.
 
 import { byId, say, show } from "./dom.js";
-import { count, listText } from "./words.js";
+import { count } from "./words.js";
 
-const Steps = {
-  "await-new-voters": ["is waiting for more servers of the new version", "Start more servers of the new version."],
-  promoting: ["is promoting the new servers", "Autopilot continues automatically."],
-  demoting: ["is demoting the old servers", "Autopilot continues automatically."],
-  "leader-transfer": ["is transferring leadership to a new server", "Autopilot continues automatically."],
-  "await-new-servers": ["has replaced all voters, but has fewer servers than before", "Start more servers of the new version."],
-  "await-server-removal": ["is done", "Check that each old server is safe to stop, and remove it"],
-};
-
-export function showUpgrade(now) {
-  const upgrade = now.Upgrade, step = Steps[upgrade?.Status];
-  show(byId("upgrade"), step !== undefined);
-  if (!step) {
+export function showUpgrade({ Upgrade }) {
+  show(byId("upgrade"), Upgrade !== null);
+  if (!Upgrade) {
     return;
   }
-  const nameOf = id => now.Servers.find(server => server.Id === id)?.Name ?? id;
-  const old = [...upgrade.OldVoters, ...upgrade.OldOthers].map(nameOf);
-  const done = upgrade.NewVoters.length, left = upgrade.OldVoters.length;
-  say(byId("upgrade-text"), `The upgrade to ${upgrade.TargetVersion} ${step[0]}. `
-    + `Voters: ${count(done, "new server")}, ${count(left, "old one")}.`);
-  byId("upgrade-bar").max = Math.max(1, done + left);
-  byId("upgrade-bar").value = done;
-  say(byId("upgrade-next"), upgrade.Status === "await-server-removal" ? `${step[1]}: ${listText(old)}.` : step[1]);
+  const { Summary, NewVoters, OldVoters } = Upgrade;
+  say(byId("upgrade-text"), `${Summary[0].toUpperCase()}${Summary.slice(1)}.`);
+  byId("upgrade-bar").max = Math.max(1, NewVoters + OldVoters);
+  byId("upgrade-bar").value = NewVoters;
+  say(byId("upgrade-voters"),
+    NewVoters + OldVoters === 0 ? "" : `Voters: ${count(NewVoters, "new server")}, ${count(OldVoters, "old one")}.`);
 }

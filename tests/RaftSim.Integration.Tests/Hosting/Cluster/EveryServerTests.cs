@@ -95,8 +95,8 @@ public sealed class EveryServerTests
             body => Each(body["Servers"], one => $"{one["Name"]} {one["SerfStatus"]} {one["Healthy"]} {one["Leader"]}"),
             server => $"{server.Name}.global {StatusOf(server)} {Json(server.IsRunning)} {Json(server == leader)}");
         yield return ("/ui/state",
-            body => Each(body["Now"]?["Servers"], one => $"{one["Name"]} {one["Answers"]} {one["Healthy"]} {one["Votes"]}"),
-            server => $"{server.Name} {Json(server.IsRunning)} {Json(server.IsRunning)} true");
+            body => Each(body["Now"]?["Servers"], one => $"{one["Name"]} {one["Answers"]} {one["Health"]} {one["Votes"]}"),
+            server => $"{server.Name} {Json(server.IsRunning)} {(server.IsRunning ? "healthy" : "failed")} true");
         foreach (string query in (string[])["", "?stale"])
         {
             yield return ("/v1/status/peers" + query, Texts, server => $"{server.Address}");

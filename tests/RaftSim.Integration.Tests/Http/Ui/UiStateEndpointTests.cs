@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
+using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Http;
+using RaftSim.Http.Control;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -14,12 +16,14 @@ public sealed class UiStateEndpointTests
     [Fact]
     public async Task The_page_receives_the_current_state()
     {
-        await using ApiServer api = await ApiServer.StartAsync(new FakeOperator { Servers = 3 });
+        await using ApiServer api = await ApiServer.StartAsync(new FakeOperator { Servers = 3, HasMembers = true });
         JsonNode now = (await ReadAsync(api))["Now"]!;
         Assert.Equal(FakeOperator.IdOf(0), (string?)now["Leader"]);
         Assert.Equal(1, (int)now["FailureTolerance"]!);
         Assert.Equal("200ms", (string?)now["Settings"]!["LastContactThreshold"]);
         Assert.Null(now["NoLeaderSince"]);
+        Assert.Equal(
+            ("None", "Healthy: 3 servers, 3 voters"), ($"{now["Verdict"]!["Urgency"]}", $"{now["Verdict"]!["Summary"]}"));
     }
 
     [Theory]
@@ -41,9 +45,9 @@ public sealed class UiStateEndpointTests
         wrong.Drift();
         await TestBed.ReplyAsync<CommandReply>(cluster.Servers[0], new ProposeRequest(default));
 
-        JsonNode now = await WaitForReasonAsync(cluster.Servers[0], "Divergence", "differs from that of the majority");
-        Assert.Equal(DataRemedies.ForDivergence, (string?)now["Reasons"]![0]!["Remedy"]);
-        Assert.Equal([false, false, true], now["Servers"]!.AsArray().Select(static one => (string?)one!["Divergence"] is not ""));
+        JsonNode now = await WaitForReasonAsync(cluster.Servers[0], "differs from that of the majority");
+        Assert.Equal(DataRemedies.ForDivergence, (string?)now["Verdict"]!["Next"]![0]);
+        Assert.Equal(["s3"], NamesWith(now, "diverged"));
     }
 
     [Theory]
@@ -63,9 +67,74 @@ public sealed class UiStateEndpointTests
             await server.StartAsync().DefaultTimeout();
         }
 
-        JsonNode now = await WaitForReasonAsync(cluster.Servers[0], "Skip", " wait to skip");
-        Assert.Equal(DataRemedies.ForPendingSkip($"SkipCommands={skip}"), (string?)now["Reasons"]![0]!["Remedy"]);
-        Assert.Equal([true, true, false], now["Servers"]!.AsArray().Select(static one => (bool)one!["AwaitsSkip"]!));
+        JsonNode now = await WaitForReasonAsync(cluster.Servers[0], " wait to skip");
+        Assert.Equal(DataRemedies.ForPendingSkip($"SkipCommands={skip}"), (string?)now["Verdict"]!["Next"]![0]);
+        Assert.Equal(["s1", "s2"], NamesWith(now, "awaits-skip"));
+    }
+
+    [Fact]
+    public async Task A_follower_has_the_verdict_of_status_on_a_removed_server_that_runs()
+    {
+        await using LocalCluster cluster = await TestBed.StartAsync();
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
+        await using ApiServer api = await ApiServer.StartAsync(others[0], _ => { }, RunningTime.Clock);
+        await using PageStream page = await PageStream.OpenAsync(api);
+
+        await TestBed.RemoveAsync(leader, new RemoveServerRequest(others[1].Status.Id.Value, null));
+
+        JsonNode now = await page.UntilAsync(
+            static now => (string?)now["Verdict"]!["Summary"] is "Degraded: 1 removed server still running");
+        Assert.Contains(others[1].Name, $"{now["Verdict"]!["Reasons"]}", StringComparison.Ordinal);
+    }
+
+    // The member list needs node:read, and the page only operator:read.
+    [Fact]
+    public async Task The_page_names_no_member_that_was_never_in_the_configuration()
+    {
+        FakeOperator cluster = new() { Servers = 2, HasMembers = true };
+        AgentReply agent = (AgentReply)await cluster.RequestAsync(new GetAgentRequest());
+        AgentMember other =
+            new(new("hidden"), "hidden.global", new("hidden:1"), Autopilot.NodeStatus.Failed) { Region = "global" };
+        cluster.Script = request => request is GetAgentRequest ? agent with { Members = [.. agent.Members, other] } : null;
+        await using ApiServer api = await ApiServer.StartAsync(cluster);
+        string state = $"{await ReadAsync(api)}";
+        Assert.Contains("To survive a failure", state, StringComparison.Ordinal);
+        Assert.DoesNotContain("hidden", state, StringComparison.Ordinal);
+    }
+
+    // The clock stands still, so no poll is due.
+    [Fact]
+    public async Task A_server_that_the_page_has_halted_is_down_at_once()
+    {
+        await using LocalCluster cluster = await TestBed.StartAsync(configure: TestBed.KeepDeadServers);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
+        ClusterControl control = new(cluster, _ => "", _ => Task.CompletedTask, (_, _) => { });
+        await using ApiServer api =
+            await ApiServer.StartAsync(leader, _ => { }, new PageClock(), services => services.AddSingleton(control));
+        await ReadAsync(api);
+
+        foreach (LocalServer server in NonEmpty(others))
+        {
+            Assert.Null(await control.ExecuteAsync(ControlAction.Kill, server, CancellationToken.None));
+        }
+
+        JsonNode now = (await ReadAsync(api))["Now"]!;
+        Assert.Equal(("", "Now"), ($"{now["Leader"]}", $"{now["Verdict"]!["Urgency"]}"));
+        Assert.Equal(others.Select(static server => server.Name).Order(StringComparer.Ordinal), NamesWith(now, "unreachable"));
+    }
+
+    [Theory]
+    [InlineData(10, "Healthy: 3 servers, 3 voters")]
+    [InlineData(11, "Unknown: the leader did not report the health of the servers")]
+    public async Task A_report_counts_for_ten_seconds(int seconds, string summary)
+    {
+        PageClock clock = new();
+        FakeOperator cluster = new() { Servers = 3, HasMembers = true };
+        await using ApiServer api = await ApiServer.StartAsync(cluster, _ => { }, clock);
+        await ReadAsync(api);
+        cluster.Script = static request => request.IsStale ? null : new ErrorReply(ServerErrorKind.Refused, "no reply");
+        clock.Advance(TimeSpan.FromSeconds(seconds));
+        Assert.Equal(summary, (string?)(await ReadAsync(api))["Now"]!["Verdict"]!["Summary"]);
     }
 
     [Fact]
@@ -183,8 +252,10 @@ public sealed class UiStateEndpointTests
         await leader.KillAsync().DefaultTimeout();
         await page.UntilAsync(now => (string?)now["Leader"] is { Length: > 0 } next && next != led);
         await page.UntilAsync(now => now["Servers"]!.AsArray().Count == 2 || now["Servers"]!.AsArray()
-            .Any(server => (string?)server!["Id"] == led && (bool?)server["Healthy"] == false));
-        Assert.NotEmpty($"{(await ReadAsync(atLeader))["Now"]!["Silence"]}");
+            .Any(server => (string?)server!["Id"] == led && (bool)server["IsFailing"]!));
+        JsonNode silent = (await ReadAsync(atLeader))["Now"]!;
+        Assert.NotEmpty($"{silent["Silence"]}");
+        Assert.Null(silent["Verdict"]);
     }
 
     [Theory]
@@ -239,13 +310,17 @@ public sealed class UiStateEndpointTests
         return JsonNode.Parse(reply.Text)!;
     }
 
-    private static async Task<JsonNode> WaitForReasonAsync(LocalServer server, string kind, string text)
+    private static async Task<JsonNode> WaitForReasonAsync(LocalServer server, string text)
     {
         await using ApiServer api = await ApiServer.StartAsync(server, _ => { }, RunningTime.Clock);
         await using PageStream page = await PageStream.OpenAsync(api);
-        return await page.UntilAsync(now => now["Reasons"]!.AsArray() is [{ } reason]
-            && (string?)reason["Kind"] == kind && ((string)reason["Message"]!).Contains(text, StringComparison.Ordinal));
+        return await page.UntilAsync(now => (bool)now["IsReported"]! && now["Verdict"]!["Reasons"]!.AsArray() is [{ } reason]
+            && ((string)reason!).Contains(text, StringComparison.Ordinal));
     }
+
+    private static IEnumerable<string?> NamesWith(JsonNode now, string health) => now["Servers"]!.AsArray()
+        .Where(one => (string?)one!["Health"] == health).Select(static one => (string?)one!["Name"])
+        .Order(StringComparer.Ordinal);
 
     private sealed class SwitchedOperator : IOperator
     {

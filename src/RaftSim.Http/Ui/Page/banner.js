@@ -1,0 +1,52 @@
+// Draws the server's verdict on the cluster, or says that the page has none.
+
+import { byId, say } from "./dom.js";
+import { clockText, plainText, spanText } from "./words.js";
+
+// The tone and the label for each value of Urgency.cs.
+const Looks = {
+  None: ["good", "Nothing to do"],
+  NoRedundancy: ["good", "No redundancy"],
+  Wait: ["warn", "Wait a moment"],
+  Later: ["warn", "No hurry"],
+  Soon: ["warn", "Act soon"],
+  Now: ["bad", "Act now"],
+  NotInUse: ["old", "Not in use"],
+  AskAnother: ["old", "Check another server"],
+};
+
+/** `lost` says since when the server has sent no state, and its error if it has replied. It is null while the page is live. */
+export function showBanner(now, time, lost) {
+  const banner = lost || !now.Verdict ? outageOf(now, time, lost) : verdictOf(now);
+  byId("verdict").dataset.tone = banner.tone;
+  byId("icon").href = `${banner.tone}.svg`;
+  document.title = `${banner.title} – ${now.Server}`;
+  say(byId("act"), banner.act);
+  say(byId("headline"), banner.title + (banner.since === null ? "" : ` (for ${spanText(time - banner.since)})`));
+  say(byId("detail"), banner.details.join("\n"));
+  say(byId("advice"), banner.steps.join("\n"));
+
+  // Spoken only when it changes: no screen reader should count seconds.
+  const from = banner.since === null ? "" : `, since ${clockText(banner.since, time)}`;
+  say(byId("spoken"), `${banner.act}. ${banner.title}${from}.`);
+}
+
+function verdictOf({ Verdict, Region, NoLeaderSince, IsRemoved }) {
+  const [tone, act] = Looks[Verdict.Urgency];
+  const details = [
+    ...Verdict.Reasons.map(reason => `Reason: ${plainText(reason, Region)}`),
+    ...Verdict.Voters ? [`Voters: ${Verdict.Voters}`] : [],
+    ...Verdict.Notes.map(note => `Note: ${note}`),
+  ];
+  return { tone, act, title: Verdict.Summary, since: IsRemoved ? null : NoLeaderSince, details, steps: Verdict.Next };
+}
+
+function outageOf(now, time, lost) {
+  const reason = lost ? lost.reason : now.Silence;
+  return {
+    tone: "old", act: "Not live", title: `No ${reason ? "data from" : "connection to"} ${now.Server}`, since: lost?.since ?? null,
+    details: [`${reason ? `It replies: ${reason}. ` : ""}The cluster's health is unknown.`
+      + (lost ? ` The data below is from ${clockText(now.Time, time)}.` : "")],
+    steps: [`${lost?.reason ? "Open" : `Check that ${now.Server} is running, or open`} the page of another server.`],
+  };
+}

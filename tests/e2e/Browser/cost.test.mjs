@@ -1,0 +1,58 @@
+// What the live page says of the cost of an action: decided by functions without a page.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Looks, withCluster, withPage } from "./support.mjs";
+
+// Servers s1, s2, …: v votes, n does not; a capital letter is a healthy one. s1 leads.
+const stateOf = servers => ({
+  Leader: "id1", Verdict: { Precautions: [] },
+  Servers: [...servers].map((kind, i) => {
+    const IsFailing = kind === kind.toLowerCase();
+    return {
+      Id: `id${i + 1}`, Name: `s${i + 1}`, Votes: kind.toLowerCase() === "v", Answers: !IsFailing, IsFailing,
+      Health: IsFailing ? "failed" : "healthy" };
+  }),
+});
+
+const Settings = {
+  ServerStabilizationTime: "10s", LastContactThreshold: "100ms", MaxTrailingLogs: "250", MinQuorum: "2", CleanupDeadServers: true,
+  EnableRedundancyZones: false, DisableUpgradeMigration: false, EnableCustomUpgrades: false,
+};
+
+const Costs = [
+  ["costOfRemoval", "VVV", 1, "s2 is a voter. Without it the cluster survives no further failure."],
+  ["costOfRemoval", "VVVVV", 1, "s2 is a voter. Without it the cluster survives 1 more failure."],
+  ["costOfRemoval", "VVVV", 1, "s2 is a voter. Without it the cluster survives 1 more failure, as before."],
+  ["costOfRemoval", "VVv", 1, "s2 is a voter. Without it too few healthy voters are left, and the cluster stops."],
+  ["costOfRemoval", "VVv", 2, "s3 is a voter. Without it the cluster survives no further failure, as before."],
+  ["costOfRemoval", "V", 0, "s1 is the only voter: it cannot be removed."],
+  ["costOfRemoval", "VVVN", 3, "s4 is not a voter: removing it does not change the failure tolerance."],
+  ["costOfTransfer", "VVV", 1, "Writes pause briefly while s2 takes over from s1."],
+];
+
+const Changes = [
+  [{ LastContactThreshold: "1m0.5s", MaxTrailingLogs: "251", ServerStabilizationTime: "1m" }, /^$/],
+  [{ LastContactThreshold: "900µs" }, /for 900µs counts as unhealthy.*health check/],
+  [{ MaxTrailingLogs: "0" }, /more than 0 log entries behind/],
+  [{ ServerStabilizationTime: "0" }, /even if it fails often/],
+  [{ ServerStabilizationTime: "1h" }, /waits 1h to be promoted/],
+  [{ MinQuorum: "0" }, /fewer than 2 voters/],
+  [{ MinQuorum: "3" }, /A dead voter stays/],
+  [{ CleanupDeadServers: false, EnableRedundancyZones: true }, /Dead servers stay voters.*Only one server per zone/],
+];
+
+test("The costs follow from the state", () => withCluster(1, ([server]) =>
+  withPage(`${server.url}/ui/`, Looks.light, async page => {
+    for (const [action, servers, which, cost] of Costs) {
+      const [first] = await page.evaluate(
+        async ([name, now, i]) => (await import("./cost.js"))[name](now, now.Servers[i]), [action, stateOf(servers), which]);
+      assert.equal(first, cost);
+    }
+
+    for (const [change, cost] of Changes) {
+      const costs = await page.evaluate(
+        async all => (await import("./cost.js")).costOfSettings(...all), [stateOf("VVV"), Settings, { ...Settings, ...change }]);
+      assert.match(costs.join(" "), cost);
+    }
+  })));
