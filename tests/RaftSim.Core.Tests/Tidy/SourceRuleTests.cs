@@ -22,6 +22,7 @@ public sealed class SourceRuleTests
     [InlineData("await Task.Delay(10);", true)]
     [InlineData("SpinWait.SpinUntil(() => done);", true)]
     [InlineData("[Fact(Skip = \"later\")]", true)]
+    [InlineData("facts with { PendingSkip = skip }", false)]
     [InlineData("while (DateTime.UtcNow < end)", true)]
     [InlineData("await arrived.Task;", false)]
     [InlineData("await Task.Delay(Timeout.InfiniteTimeSpan, cancelled);", false)]

@@ -96,7 +96,7 @@ internal static partial class SourceRules
     private static partial Regex TodoMarker();
 
     [GeneratedRegex(
-        @"Thread\.Sleep|Task\.Delay\((?!Timeout\.Infinite)|SpinWait|SpinUntil|Skip\s*=(?!>)|DateTime(Offset)?\.(Utc)?Now")]
+        @"Thread\.Sleep|Task\.Delay\((?!Timeout\.Infinite)|SpinWait|SpinUntil|\bSkip\s*=(?!>)|DateTime(Offset)?\.(Utc)?Now")]
     private static partial Regex Sleep();
 
     [GeneratedRegex(@"Assert\.All(Async)?\b|Assert\.True\((?!.*NonEmpty\()[^&|]*\.(All|TrueForAll)\(")]
