@@ -68,7 +68,8 @@ internal sealed class AuditTrail : DotNextLog, IPersistentState
     bool IPersistentState.IsVotedFor(in ClusterMemberId id) =>
         !_node.IsDiskStalled && (Log.Vote.IsNone || Log.Vote == EngineState.VoteFor(id));
 
-    // A campaign begins. DotNext takes a committed member list into use on another thread.
+    // A campaign begins. DotNext takes a committed member list into use on another thread. Without the check:
+    // LostWriteTests.A_candidate_uses_old_members_until_it_applies_new_ones.
     async ValueTask<long> IPersistentState.IncrementTermAsync(ClusterMemberId member, CancellationToken token)
     {
         long term = Log.Term + 1;
@@ -106,7 +107,8 @@ internal sealed class AuditTrail : DotNextLog, IPersistentState
         return Log.WhenDurableAsync(0, token);
     }
 
-    // Handles AppendEntries on a follower. A message that is cut off changes nothing.
+    // Handles AppendEntries on a follower. A message that is cut off changes nothing. DotNext's own log does not wait for the
+    // disk here: LostWriteTests.A_follower_acknowledges_before_it_syncs.
     async ValueTask IAuditTrail<IRaftLogEntry>.AppendAsync<TEntry>(
         ILogEntryProducer<TEntry> entries, long startIndex, bool skipCommitted, CancellationToken token)
     {
@@ -147,6 +149,7 @@ internal sealed class AuditTrail : DotNextLog, IPersistentState
     }
 
     // The index from a leader's round is not safe to commit. Its replicators commit instead, as the responses arrive.
+    // Without that: LostWriteTests.A_round_with_a_snapshot_commits_without_a_majority.
     ValueTask<long> IAuditTrail.CommitAsync(long endIndex, CancellationToken token)
     {
         long before = Log.LastCommittedEntryIndex;

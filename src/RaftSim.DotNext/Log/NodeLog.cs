@@ -207,6 +207,9 @@ internal sealed partial class NodeLog
     /// remove entries that were acknowledged since (dissertation §3.5). Throws <see cref="IOException"/>, as for a broken
     /// connection, once a recovery has replaced committed entries.
     /// </summary>
+    /// <remarks>
+    /// DotNext's own log always truncates: <c>LostWriteTests.A_delayed_request_truncates_acknowledged_entries</c>.
+    /// </remarks>
     public void AppendAsFollower(ReadOnlySpan<LogEntry> entries)
     {
         lock (_gate)

@@ -29,6 +29,7 @@ internal sealed class LoggedMembership(LogPosition snapshot)
     /// <summary>
     /// The index of the last entry that a later one proves to be committed; 0 for none. A leader appends one only when the
     /// previous one is committed. That holds even if the message with the commit index was cut off, or a crash has lost it.
+    /// Without it: <c>LostWriteTests.A_candidate_uses_old_members_after_missed_commits</c>.
     /// </summary>
     /// <remarks>Leaders without support for non-voters could append a configuration concurrently with a list.</remarks>
     public long ProvenCommit =>

@@ -37,6 +37,7 @@ internal sealed class DeadlineStream(Stream inner, RpcTimeouts timeouts, bool is
         }
 
         // DotNext would take the end of the stream for the end of an entry and store that part, or skip an entry forever.
+        // See LostWriteTests.An_orderly_close_commits_a_part_of_an_entry.
         if (count == 0 && !buffer.IsEmpty)
         {
             throw new ConnectionResetException("the connection was closed");
