@@ -133,8 +133,8 @@ public sealed record SimOptions
         Rule.RequireNotNegative(ApplyMean, nameof(ApplyMean));
         Rule.RequireNotNegative(StepMean, nameof(StepMean));
         Rule.RequireNotNegative(WallSkewMax, nameof(WallSkewMax));
-        Rule.Require(DriftPpmMax is >= 0 and <= RaftOptions.ClockDriftPpmLimit,
-            nameof(DriftPpmMax), DriftPpmMax, $"must be 0 to {RaftOptions.ClockDriftPpmLimit}");
+        Rule.Require(DriftPpmMax is >= 0 and <= ConsensusOptions.ClockDriftPpmLimit,
+            nameof(DriftPpmMax), DriftPpmMax, $"must be 0 to {ConsensusOptions.ClockDriftPpmLimit}");
         Rule.Require(Newcomers >= 0, nameof(Newcomers), Newcomers, "must not be negative");
     }
 }

@@ -25,9 +25,6 @@ internal sealed class SettingErrors
         }
     }
 
-    /// <summary>Adds an error unless the duration is positive.</summary>
-    public void CheckPositive(Duration value, string name) => Check(value > Duration.Zero, name, value, "must be positive");
-
     /// <summary>Throws <see cref="ArgumentException"/> for the first error, if any.</summary>
     public void ThrowIfAny()
     {

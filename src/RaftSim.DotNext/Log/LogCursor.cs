@@ -12,7 +12,7 @@ namespace RaftSim.DotNext;
 internal sealed class LogCursor(CommittedConfiguration committed, ServerOptions options)
 {
     private readonly List<LogEntry> _batch = [];
-    private readonly Inflights _unapplied = new(int.MaxValue, options.Raft.Budget.Window);
+    private readonly Inflights _unapplied = new(int.MaxValue, options.Budget.Window);
 
     // The state machine waits at a command that is to be skipped, and the servers agree on that through later entries.
     private LogIndex _skipIndex = Skip.Split(options.SkipCommands)!.Select(static one => one.Index).DefaultIfEmpty().Max();
@@ -49,7 +49,7 @@ internal sealed class LogCursor(CommittedConfiguration committed, ServerOptions 
         _unapplied.FreeThrough(Applied);
         while ((Applied < _skipIndex || !_unapplied.IsFull) && log?.ReadCommitted(_readThrough.Next) is { IsEmpty: false } slice)
         {
-            long budget = _unapplied.IsFull ? options.Raft.Budget.Window : _unapplied.FreeBytes;
+            long budget = _unapplied.IsFull ? options.Budget.Window : _unapplied.FreeBytes;
             long freeBytes = budget;
             int count = LogBudget.CountWithin(slice.Span, ref freeBytes, isFirst: true);
             foreach (ref readonly LogEntry entry in slice.Span[..count])

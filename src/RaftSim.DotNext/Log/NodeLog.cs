@@ -48,7 +48,7 @@ internal sealed partial class NodeLog
             recovered = recovered with { LogStart = end };
         }
 
-        _options = start.Options.Raft with { DeliversOnlyDurable = start.DeliversOnlyDurable };
+        _options = start.Options.ToRaftOptions() with { DeliversOnlyDurable = start.DeliversOnlyDurable };
         _wake = wake;
         _log = new(_options.Budget);
         _log.Load(recovered);

@@ -31,10 +31,10 @@ internal sealed class MemberReplicators(NodeLog log, long term, ServerOptions op
     /// <summary>The server's clock.</summary>
     public Func<MonoTime> Clock => clock;
 
-    /// <inheritdoc cref="ServerOptions.ElectionTimeout"/>
+    /// <inheritdoc cref="Raft.ConsensusOptions.ElectionTimeout"/>
     public Duration ElectionTimeout => options.ElectionTimeout;
 
-    /// <inheritdoc cref="ServerOptions.HeartbeatInterval"/>
+    /// <inheritdoc cref="Raft.ConsensusOptions.HeartbeatInterval"/>
     public Duration HeartbeatInterval => options.HeartbeatInterval;
 
     /// <summary>Returns the members that the node uses, including this server if it is one.</summary>

@@ -63,7 +63,7 @@ internal sealed class ApplyStage : IApplyStage
     /// <summary>Called with the index of a command and its exception, before the command is undone.</summary>
     public Action<LogIndex, Exception>? OnCommandFailed { get; init; }
 
-    /// <inheritdoc cref="ServerOptions.SkipSetting"/>
+    /// <inheritdoc cref="CommonServerOptions.SkipSetting"/>
     public string SkipSetting
     {
         init => _runner.SkipSetting = value;

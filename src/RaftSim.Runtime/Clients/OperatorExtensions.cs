@@ -38,7 +38,7 @@ public static class OperatorExtensions
 
     /// <summary>
     /// Returns the leader's latest health report, even if the cluster is unhealthy. It is renewed every
-    /// <see cref="RaftServerOptions.AutopilotStateInterval"/>, and a new leader's first one may show servers as unhealthy.
+    /// <see cref="CommonServerOptions.AutopilotStateInterval"/>, and a new leader's first one may show servers as unhealthy.
     /// </summary>
     /// <exception cref="RaftRequestException">The server has stopped, or no leader was found in time.</exception>
     public static async Task<AutopilotState> GetHealthAsync(this IOperator server, CancellationToken cancellationToken = default)

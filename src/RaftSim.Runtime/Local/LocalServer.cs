@@ -50,7 +50,7 @@ public sealed partial class LocalServer : IOperator
     /// <summary>The last known status of the latest incarnation.</summary>
     public ServerStatus Status => _host?.Status ?? ServerStatus.Unknown;
 
-    /// <summary>The <see cref="RaftServerOptions.SkipCommands"/> of its next start.</summary>
+    /// <summary>The <see cref="CommonServerOptions.SkipCommands"/> of its next start.</summary>
     public string SkipCommands
     {
         get => Options.SkipCommands;

@@ -105,7 +105,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     /// <inheritdoc/>
     public string Name => _options.Name;
 
-    /// <inheritdoc cref="RaftServerOptions.ElectionTimeout"/>
+    /// <inheritdoc cref="Raft.ConsensusOptions.ElectionTimeout"/>
     internal Duration ElectionTimeout => _options.ElectionTimeout;
 
     internal TimeProvider Time => _time;

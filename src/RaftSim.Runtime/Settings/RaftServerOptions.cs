@@ -5,21 +5,16 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Settings of a server that runs in this process. They are read once, when the server starts. Defaults and rules are
-/// those of <see cref="ServerOptions"/>.
+/// Settings of a server that runs in this process. They are read once, when the server starts.
 /// </summary>
-public sealed class RaftServerOptions
+/// <remarks>
+/// A copy made by <c>with</c> shares <see cref="Peers"/>, <see cref="Join"/>, <see cref="Meta"/> and <see cref="Tls"/> with its
+/// original.
+/// </remarks>
+public sealed record RaftServerOptions : CommonServerOptions
 {
     // Preallocated space is free in a file, but not in memory.
     private const long MemorySegmentBytesMax = 1 << 20;
-
-    private ServerOptions _server = new()
-    {
-        Name = "",
-        Address = default,
-        Peers = [],
-        WallClockOrigin = default,
-    };
 
     private readonly IPEndPoint _initialBind = new(IPAddress.Loopback, 0);
     private BoundEngineName? _boundEngine;
@@ -28,27 +23,6 @@ public sealed class RaftServerOptions
 
     /// <summary>Creates the default settings.</summary>
     public RaftServerOptions() => Bind = _initialBind;
-
-    /// <inheritdoc cref="ServerOptions.Name"/>
-    public string Name
-    {
-        get => _server.Name;
-        set => _server = _server with { Name = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.Region"/>
-    public string Region
-    {
-        get => _server.Region;
-        set => _server = _server with { Region = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.Id"/>
-    public ServerId Id
-    {
-        get => _server.Id;
-        set => _server = _server with { Id = value };
-    }
 
     /// <summary>
     /// The data directory, which holds the server's log. It is created if it does not exist, and only one server at a time can
@@ -65,8 +39,8 @@ public sealed class RaftServerOptions
 
     /// <summary>
     /// The endpoint at which the transport listens; with port 0 the system chooses one. Default: the address of this
-    /// server in <see cref="Peers"/>, found by its <see cref="Name"/>. If that is a host name, the server listens at all
-    /// addresses of the machine. Without an entry the default is <c>127.0.0.1:0</c>, and a server that has a
+    /// server in <see cref="Peers"/>, found by its <see cref="CommonServerOptions.Name"/>. If that is a host name, the server
+    /// listens at all addresses of the machine. Without an entry the default is <c>127.0.0.1:0</c>, and a server that has a
     /// <see cref="DataFolder"/> and joins a cluster must set it.
     /// </summary>
     public IPEndPoint Bind { get; set; }
@@ -86,20 +60,6 @@ public sealed class RaftServerOptions
 
     /// <inheritdoc cref="ServerOptions.Join"/>
     public IList<ServerAddress> Join { get; } = [];
-
-    /// <inheritdoc cref="ServerOptions.WaitToJoin"/>
-    public bool WaitToJoin
-    {
-        get => _server.WaitToJoin;
-        set => _server = _server with { WaitToJoin = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.Version"/>
-    public string Version
-    {
-        get => _server.Version;
-        set => _server = _server with { Version = value };
-    }
 
     /// <summary>
     /// The server's redundancy zone, used while <see cref="AutopilotConfig.EnableRedundancyZones"/> is on. Default: none.
@@ -124,213 +84,16 @@ public sealed class RaftServerOptions
     /// <summary>
     /// How long a failed server must be silent before autopilot prunes it, up to 720 hours. The longest delay of any member
     /// applies. It ends early if the removal raises the failure tolerance. Default: 0, with which only
-    /// <see cref="FailureTimeout"/> counts.
+    /// <see cref="CommonServerOptions.FailureTimeout"/> counts.
     /// </summary>
+    [Setting(SettingGroup.AutopilotLoop,
+        "How long a failed server must be silent before it is pruned; the longest delay of any server applies")]
     public Duration PruneDelay { get; set; }
 
     /// <summary>
     /// The server's tags. Typed settings, such as <see cref="RedundancyZone"/>, override those that autopilot reads.
     /// </summary>
     public IDictionary<string, string> Meta { get; } = new SortedDictionary<string, string>(StringComparer.Ordinal);
-
-    /// <inheritdoc cref="ServerOptions.InitialAutopilot"/>
-    public AutopilotConfig InitialAutopilot
-    {
-        get => _server.InitialAutopilot;
-
-        // This makes a copy, because .NET's configuration binder writes into the record that it finds here.
-        set => _server = _server with { InitialAutopilot = value is null ? null! : value with { } };
-    }
-
-    /// <inheritdoc cref="ServerOptions.AutopilotStateInterval"/>
-    public Duration AutopilotStateInterval
-    {
-        get => _server.AutopilotStateInterval;
-        set => _server = _server with { AutopilotStateInterval = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.AutopilotReconcileInterval"/>
-    public Duration AutopilotReconcileInterval
-    {
-        get => _server.AutopilotReconcileInterval;
-        set => _server = _server with { AutopilotReconcileInterval = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.ReconciliationEnabled"/>
-    public bool ReconciliationEnabled
-    {
-        get => _server.ReconciliationEnabled;
-        set => _server = _server with { ReconciliationEnabled = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.ElectionTimeout"/>
-    public Duration ElectionTimeout
-    {
-        get => _server.ElectionTimeout;
-        set => _server = _server with { ElectionTimeout = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.HeartbeatInterval"/>
-    public Duration HeartbeatInterval
-    {
-        get => _server.HeartbeatInterval;
-        set => _server = _server with { HeartbeatInterval = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.ReadLease"/>
-    public bool ReadLease
-    {
-        get => _server.ReadLease;
-        set => _server = _server with { ReadLease = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.ClockDriftPpmMax"/>
-    public int ClockDriftPpmMax
-    {
-        get => _server.ClockDriftPpmMax;
-        set => _server = _server with { ClockDriftPpmMax = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.AppendEntriesMax"/>
-    public int AppendEntriesMax
-    {
-        get => _server.AppendEntriesMax;
-        set => _server = _server with { AppendEntriesMax = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.AppendBytesMax"/>
-    public int AppendBytesMax
-    {
-        get => _server.AppendBytesMax;
-        set => _server = _server with { AppendBytesMax = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.InflightAppendsMax"/>
-    public int InflightAppendsMax
-    {
-        get => _server.InflightAppendsMax;
-        set => _server = _server with { InflightAppendsMax = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.UncommittedEntriesMax"/>
-    public int UncommittedEntriesMax
-    {
-        get => _server.UncommittedEntriesMax;
-        set => _server = _server with { UncommittedEntriesMax = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.PromoteLagMax"/>
-    public ulong PromoteLagMax
-    {
-        get => _server.PromoteLagMax;
-        set => _server = _server with { PromoteLagMax = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.AnnounceInterval"/>
-    public Duration AnnounceInterval
-    {
-        get => _server.AnnounceInterval;
-        set => _server = _server with { AnnounceInterval = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.FormationDelay"/>
-    public Duration FormationDelay
-    {
-        get => _server.FormationDelay;
-        set => _server = _server with { FormationDelay = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.FailureTimeout"/>
-    public Duration FailureTimeout
-    {
-        get => _server.FailureTimeout;
-        set => _server = _server with { FailureTimeout = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.RpcHoldTimeout"/>
-    public Duration RpcHoldTimeout
-    {
-        get => _server.RpcHoldTimeout;
-        set => _server = _server with { RpcHoldTimeout = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.RequestTimeout"/>
-    public Duration RequestTimeout
-    {
-        get => _server.RequestTimeout;
-        set => _server = _server with { RequestTimeout = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.SegmentBytes"/>
-    /// <remarks>In memory a segment has at most 1 MiB.</remarks>
-    public long SegmentBytes
-    {
-        get => _server.SegmentBytes;
-        set => _server = _server with { SegmentBytes = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.LogMemoryBytes"/>
-    public long LogMemoryBytes
-    {
-        get => _server.LogMemoryBytes;
-        set => _server = _server with { LogMemoryBytes = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.IdempotencyKeysMax"/>
-    public int IdempotencyKeysMax
-    {
-        get => _server.IdempotencyKeysMax;
-        set => _server = _server with { IdempotencyKeysMax = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.SnapshotEntries"/>
-    public ulong SnapshotEntries
-    {
-        get => _server.SnapshotEntries;
-        set => _server = _server with { SnapshotEntries = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.SnapshotBytes"/>
-    public long SnapshotBytes
-    {
-        get => _server.SnapshotBytes;
-        set => _server = _server with { SnapshotBytes = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.SnapshotChunkBytes"/>
-    public int SnapshotChunkBytes
-    {
-        get => _server.SnapshotChunkBytes;
-        set => _server = _server with { SnapshotChunkBytes = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.TrailingEntries"/>
-    public ulong TrailingEntries
-    {
-        get => _server.TrailingEntries;
-        set => _server = _server with { TrailingEntries = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.TrailingBytes"/>
-    public long TrailingBytes
-    {
-        get => _server.TrailingBytes;
-        set => _server = _server with { TrailingBytes = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.SkipCommands"/>
-    public string SkipCommands
-    {
-        get => _server.SkipCommands;
-        set => _server = _server with { SkipCommands = value };
-    }
-
-    /// <inheritdoc cref="ServerOptions.SkipSetting"/>
-    internal string SkipSetting
-    {
-        get => _server.SkipSetting;
-        set => _server = _server with { SkipSetting = value };
-    }
 
     /// <summary>
     /// Creates the transport, given the callback for incoming messages; <see langword="null"/> for TCP. With a custom transport,
@@ -392,7 +155,9 @@ public sealed class RaftServerOptions
     /// <summary>Whether the server forms a cluster only after <see cref="ServerHost.InitCluster"/>.</summary>
     internal bool NeedsInit => DataFolder is not null && !IsInLocalCluster;
 
-    /// <summary>Whether a <see cref="FormationDelay"/> of 0 stands for the default. The command has its own.</summary>
+    /// <summary>
+    /// Whether a <see cref="CommonServerOptions.FormationDelay"/> of 0 stands for the default. The command has its own.
+    /// </summary>
     internal bool HasDefaultFormationDelay { get; init; } = true;
 
     internal IEnumerable<string> EngineWarnings => _boundEngine?.WarningFor(EngineName) is { } warning ? [warning] : [];
@@ -404,7 +169,10 @@ public sealed class RaftServerOptions
     /// </summary>
     public IReadOnlyList<string> Problems()
     {
-        List<string> problems = [.. Engine?.Problems(this) ?? [], .. DataProblems(), .. ServerTags.Problems(this)];
+        SettingErrors ranges = new();
+        SettingRanges<RaftServerOptions>.Check(this, ranges);
+        List<string> problems =
+            [.. Engine?.Problems(this) ?? [], .. DataProblems(), .. ServerTags.Problems(this), .. ranges.Messages];
         if (Bind is null)
         {
             problems.Add($"Bind null: {IPEndPointConverter.Rule}");
@@ -485,12 +253,6 @@ public sealed class RaftServerOptions
     /// <summary>In a fault test, is called by the server loop after each iteration.</summary>
     internal Action<ServerNode>? IterationObserver { get; set; }
 
-    /// <inheritdoc cref="ServerOptions.RefusesForeignCommands"/>
-    internal bool RefusesForeignCommands
-    {
-        set => _server = _server with { RefusesForeignCommands = value };
-    }
-
     /// <summary>Returns the settings of the TCP transport.</summary>
     internal TcpTransportOptions ToTcpOptions()
     {
@@ -502,7 +264,7 @@ public sealed class RaftServerOptions
     }
 
     /// <summary>Returns the settings in the form that the server itself uses.</summary>
-    internal ServerOptions ToServerOptions(ServerAddress address, WallTime wallClockOrigin) => _server with
+    internal ServerOptions ToServerOptions(ServerAddress address, WallTime wallClockOrigin) => new(this)
     {
         Address = address,
         Peers = Peers.Count == 0 || JoinsPeers(address)

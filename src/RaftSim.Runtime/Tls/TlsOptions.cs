@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftSim.Runtime;
 
 /// <summary>
@@ -13,44 +11,48 @@ public sealed class TlsOptions
     /// A PEM file with the CA certificates that sign the certificates of servers and clients. Needed for <see cref="Rpc"/>
     /// and <see cref="VerifyHttpsClient"/>.
     /// </summary>
-    [Description("PEM file with the certificate authorities that sign server and client certificates")]
+    [Setting(SettingGroup.Tls, "PEM file with the certificate authorities that sign server and client certificates",
+        Placeholder = "FILE")]
     public string CaFile { get; set; } = "";
 
     /// <summary>A PEM file with the server's certificate, followed by intermediate ones if there are any.</summary>
-    [Description("PEM file with this server's certificate, followed by any intermediate certificates. Enables TLS on both ports")]
+    [Setting(SettingGroup.Tls,
+        "PEM file with this server's certificate, followed by any intermediate certificates. Enables TLS on both ports",
+        Placeholder = "FILE")]
     public string CertFile { get; set; } = "";
 
     /// <summary>A PEM file with the private key of the certificate, not encrypted.</summary>
-    [Description("PEM file with the certificate's unencrypted private key")]
+    [Setting(SettingGroup.Tls, "PEM file with the certificate's unencrypted private key", Placeholder = "FILE")]
     public string KeyFile { get; set; } = "";
 
     /// <summary>
     /// Whether the connections between servers use mutual TLS (mTLS). While this is on, a server without a certificate starts
     /// only if its Raft port is on loopback. Off, anyone who reaches that port can join the cluster. Default: yes.
     /// </summary>
-    [Description("Whether servers use mutual TLS (mTLS) among themselves. Beyond loopback, Raft needs a certificate, or false")]
+    [Setting(SettingGroup.Tls,
+        "Whether servers use mutual TLS (mTLS) among themselves. Beyond loopback, Raft needs a certificate, or false")]
     public bool Rpc { get; set; } = true;
 
     /// <summary>
     /// Whether connections without TLS are accepted, too, and made to servers that have no TLS yet. Intended only for a rolling
     /// migration of a running cluster to TLS.
     /// </summary>
-    [Description("Whether servers without TLS are also accepted, for switching a running cluster to TLS")]
+    [Setting(SettingGroup.Tls, "Whether servers without TLS are also accepted, for switching a running cluster to TLS")]
     public bool RpcUpgradeMode { get; set; }
 
     /// <summary>
     /// Whether the certificate of another server must have the name <c>server.REGION.nomad</c>. Otherwise any certificate
     /// signed by the CAs can act as a server. It also applies to the client certificates of WebSockets. Default: yes.
     /// </summary>
-    [Description("Whether server certificates must have the name server.REGION.nomad")]
+    [Setting(SettingGroup.Tls, "Whether server certificates must have the name server.REGION.nomad")]
     public bool VerifyServerHostname { get; set; } = true;
 
     /// <summary>Whether the HTTP API is served over HTTPS. Default: yes.</summary>
-    [Description("Whether the HTTP API uses HTTPS")]
+    [Setting(SettingGroup.Tls, "Whether the HTTP API uses HTTPS")]
     public bool Http { get; set; } = true;
 
     /// <summary>Whether clients of the HTTP API must present a certificate signed by one of the CAs (mTLS).</summary>
-    [Description("Whether the HTTP API requires client certificates (mTLS)")]
+    [Setting(SettingGroup.Tls, "Whether the HTTP API requires client certificates (mTLS)")]
     public bool VerifyHttpsClient { get; set; }
 
     /// <summary>Whether there is a certificate.</summary>
@@ -66,6 +68,7 @@ public sealed class TlsOptions
     internal SettingErrors Check()
     {
         SettingErrors problems = new();
+        SettingRanges<TlsOptions>.Check(this, problems);
         bool needsCa = IsEnabled && (Rpc || VerifyHttpsClient);
         problems.Check(IsEnabled || CaFile.Length + KeyFile.Length == 0, nameof(CertFile), CertFile,
             "must be given with the other files");

@@ -65,7 +65,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     /// <summary>The options for the next start.</summary>
     public ServerOptions Options { get; set; } = options;
 
-    /// <summary>Replaces <see cref="ServerOptions.SkipCommands"/> for the next start only.</summary>
+    /// <summary>Replaces <see cref="CommonServerOptions.SkipCommands"/> for the next start only.</summary>
     public string? SkipCommands { get; set; }
 
     public SimDisk Disk { get; } = disk;

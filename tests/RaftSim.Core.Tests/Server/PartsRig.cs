@@ -53,7 +53,7 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
         RecoveredState recovered = nonVoters is null ? RecoveredState.Empty : Formed(nonVoters, terms ?? []);
         Self.SetIdentity(new("s1"), new(0, 1));
         Self.EnterCluster(recovered.Cluster, isSaved: true);
-        Self.Start(new RaftNode(options.Raft with { Self = Self.Id }, recovered, new Prng(2), Now), Now);
+        Self.Start(new RaftNode(options.ToRaftOptions() with { Self = Self.Id }, recovered, new Prng(2), Now), Now);
         _changes.Start();
         members.Start(Now);
         Discovery.Start(Now);

@@ -1,12 +1,9 @@
 using System.Xml.Linq;
 using Microsoft.Extensions.Logging;
-using RaftSim.Autopilot;
 using RaftSim.Cli.Settings;
 using RaftSim.DotNext;
-using RaftSim.Http;
 using RaftSim.Integration.Tests.Transport;
 using RaftSim.Runtime;
-using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Documents;
 
@@ -16,8 +13,6 @@ namespace RaftSim.Integration.Tests.Documents;
 [Deterministic]
 public sealed class SettingsPageTests
 {
-    private const string Api = nameof(OperatorApiOptions) + ".";
-
     private const string Introduction = """
         # Settings
 
@@ -36,38 +31,10 @@ public sealed class SettingsPageTests
         * **Zero in [autopilot's settings](#autopilot).** A flag with the value 0 selects the default. A C# property with the
           value 0 means zero.
 
-        `SettingsPageTests` generates this page from `KnownSettings`. To change the page, change the code, and run that test with
-        `RAFTSIM_UPDATE_GOLDEN=1`.
+        `SettingsPageTests` generates this page from the declarations of the settings. To change the page, change the code, and
+        run that test with `RAFTSIM_UPDATE_GOLDEN=1`.
 
         """;
-
-    // The commands convert these settings themselves, so Setting.Property does not name their targets.
-    private static readonly Dictionary<Setting, string[]> _converted = new()
-    {
-        [KnownSettings.Name] = [nameof(RaftServerOptions.Name)],
-        [KnownSettings.DataDir] = [nameof(RaftServerOptions.DataFolder)],
-        [KnownSettings.Rpc] = [nameof(RaftServerOptions.Bind)],
-        [KnownSettings.Peers] = [nameof(RaftServerOptions.Peers)],
-        [KnownSettings.Join] = [nameof(RaftServerOptions.Join), nameof(RaftServerOptions.WaitToJoin)],
-        [KnownSettings.Advertise] = [nameof(RaftServerOptions.Address)],
-        [KnownSettings.Id] = [nameof(RaftServerOptions.Id)],
-        [KnownSettings.RedundancyZone] = [nameof(RaftServerOptions.RedundancyZone)],
-        [KnownSettings.RedundancyZones] = [nameof(RaftServerOptions.RedundancyZone)],
-        [KnownSettings.LeaderPriority] = [nameof(RaftServerOptions.LeaderPriority)],
-        [KnownSettings.LeaderPriorities] = [nameof(RaftServerOptions.LeaderPriority)],
-        [KnownSettings.UpgradeVersion] = [nameof(RaftServerOptions.UpgradeVersion)],
-        [KnownSettings.UpgradeVersions] = [nameof(RaftServerOptions.UpgradeVersion)],
-        [KnownSettings.NonVotingServer] = [nameof(RaftServerOptions.NonVotingServer)],
-        [KnownSettings.NonVotingServers] = [nameof(RaftServerOptions.NonVotingServer)],
-        [KnownSettings.Servers] = [$"{nameof(LocalClusterOptions)}.{nameof(LocalClusterOptions.Servers)}"],
-        [KnownSettings.ClusterDataDir] = [$"{nameof(LocalClusterOptions)}.{nameof(LocalClusterOptions.DataFolder)}"],
-        [KnownSettings.Ephemeral] = [nameof(RaftServerOptions.Ephemeral)],
-        [KnownSettings.Engine] = [nameof(RaftServerOptions.Engine)],
-        [KnownSettings.HttpAllowedOrigins] = [Api + nameof(OperatorApiOptions.AllowedOrigins)],
-        [KnownSettings.HttpPrometheus] = [Api + nameof(OperatorApiOptions.ServesPrometheus)],
-        [KnownSettings.Acl] = [$"{Api}{nameof(OperatorApiOptions.Access)}.{nameof(AccessOptions.Enabled)}"],
-        [KnownSettings.AclFile] = [Api + nameof(OperatorApiOptions.Access)],
-    };
 
     [Fact]
     public void The_page_shows_every_setting_of_both_commands()
@@ -77,7 +44,7 @@ public sealed class SettingsPageTests
             .. KnownSettings.OfServer.Concat(KnownSettings.OfCluster).DistinctBy(static one => (one.Group, one.Name))
                 .OrderBy(static one => Find(KnownSettings.Common, one) is not null),
         ];
-        string[] covered = [.. settings.SelectMany(PropertiesOf).Select(static path => path.Split('.')[0])];
+        string[] covered = [.. settings.SelectMany(static one => one.LibraryNames).Select(static path => path.Split('.')[0])];
         string[] lines =
         [
             Introduction,
@@ -110,7 +77,7 @@ public sealed class SettingsPageTests
             "| flag, variable, key | description | type | default | C# property | engines |", "|---|---|---|---|---|---|",
             .. group.Select(static one => $"| `{one.Option}`<br>`{one.Variable}`<br>`{one.Key}` "
                 + $"| {one.Description.Replace("*", "\\*", StringComparison.Ordinal)} | {TypeOf(one)} | {DefaultOf(one)} "
-                + $"| {string.Join(", ", PropertiesOf(one).Select(static path => $"`{path}`"))} | {EnginesOf(one)} |"),
+                + $"| {string.Join(", ", one.LibraryNames.Select(static path => $"`{path}`"))} | {EnginesOf(one)} |"),
             "",
         ];
     }
@@ -125,23 +92,13 @@ public sealed class SettingsPageTests
             : text;
     }
 
-    private static string[] PropertiesOf(Setting setting) => setting.Property switch
-    {
-        null => _converted.GetValueOrDefault(setting, []),
-        { DeclaringType.Name: nameof(AutopilotConfig), Name: var name } =>
-            [$"{nameof(RaftServerOptions.InitialAutopilot)}.{name}"],
-        { DeclaringType.Name: nameof(TlsOptions), Name: var name } => [$"{nameof(RaftServerOptions.Tls)}.{name}"],
-        { DeclaringType.Name: nameof(HttpLimits), Name: var name } => [$"{Api}{nameof(OperatorApiOptions.Limits)}.{name}"],
-        { Name: var name } => [name],
-    };
-
     // Changes the setting, and asks the engine whether it refuses the options or warns about them.
     private static string EnginesOf(Setting setting)
     {
         RaftServerOptions options = new();
-        if (setting.Property is { } property && property.DeclaringType == typeof(RaftServerOptions))
+        if (setting.BelongsTo(options))
         {
-            property.SetValue(options, Another(property.GetValue(options)));
+            setting.Property!.SetValue(options, Another(setting.Property.GetValue(options)));
         }
 
         ListeningLogger log = new();
@@ -174,10 +131,13 @@ public sealed class SettingsPageTests
         _ => throw new NotSupportedException($"Add a case for {value?.GetType()}."),
     };
 
-    // Reads the XML documentation. A forwarded property inherits that of ServerOptions.
+    // Reads the XML documentation.
     private static string SummaryOf(string property)
     {
-        XElement summary = Summary(typeof(RaftServerOptions)) ?? Summary(typeof(ServerOptions))!;
+        Type type = typeof(RaftServerOptions).GetProperty(property)!.DeclaringType!;
+        XElement summary = XDocument.Load(Path.ChangeExtension(type.Assembly.Location, "xml")).Descendants("member")
+            .Single(member => member.Attribute("name")!.Value.Equals($"P:{type.FullName}.{property}", StringComparison.Ordinal))
+            .Element("summary")!;
         string text = string.Concat(summary.Nodes().Select(static node => node switch
         {
             XElement { IsEmpty: true } reference => $"`{reference.FirstAttribute!.Value.Split('.')[^1]}`",
@@ -185,9 +145,5 @@ public sealed class SettingsPageTests
             _ => ((XText)node).Value,
         }));
         return string.Join(' ', text.Split([' ', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries));
-
-        XElement? Summary(Type type) => XDocument.Load(Path.ChangeExtension(type.Assembly.Location, "xml")).Descendants("member")
-            .Single(member => member.Attribute("name")!.Value.Equals($"P:{type.FullName}.{property}", StringComparison.Ordinal))
-            .Element("summary");
     }
 }

@@ -40,7 +40,7 @@ internal sealed class EngineHost : IAsyncDisposable
             HeartbeatInterval = Duration.Milliseconds(25),
         };
         Options = configure?.Invoke(Options) ?? Options;
-        Disk.Recover(Options.Raft.Budget);
+        Disk.Recover(Options.Budget);
         Services = new()
         {
             Name = Options.Name,
@@ -132,7 +132,7 @@ internal sealed class EngineHost : IAsyncDisposable
         await Node.DisposeAsync();
         Node = null!;
         RecoveredState stored =
-            Disk.Recover(Options.Raft.Budget) with { Snapshot = snapshot is { } last ? new(last, default, default, 0) : null };
+            Disk.Recover(Options.Budget) with { Snapshot = snapshot is { } last ? new(last, default, default, 0) : null };
         Node = new(Services, StartAt(0) with { Recovered = stored }, state ?? EngineState.Decode(stored.EngineState!));
     }
 

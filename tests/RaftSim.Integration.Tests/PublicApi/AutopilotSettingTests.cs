@@ -56,7 +56,7 @@ public sealed class AutopilotSettingTests
             ("the client: AutopilotConfiguration.cs", HasValue(ThroughClient(body))),
             ("set-config: AutopilotConfigCommands.cs", AutopilotConfigCommands.Options.Any(one => one.Name == name)),
             ("what-if's remedies: OptionNames.cs", WhatIfOptions.All.Any(one => one.Name == OptionNames.OfSetting(name))),
-            ("the server's flag: KnownSettings.cs", KnownSettings.Common.Any(one => one.Key == name)),
+            ("the server's flag: [Setting] in AutopilotConfig.cs", KnownSettings.Common.Any(one => one.Key == name)),
             ("scenarios: ScenarioSettings.cs", ThroughScenario(config) == config),
             ("autopilot evaluate: ConfigReader.cs", ThroughEvaluate(body) == config),
             ("storage inspect: EntrySummary.cs", EntrySummary.Of(config).Any(one => one.Name == name)),

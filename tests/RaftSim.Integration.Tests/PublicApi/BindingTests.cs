@@ -55,7 +55,7 @@ public sealed class BindingTests
 
         AssertEach(settings.Where(one => one.PropertyType.IsValueType || _texts.ContainsKey(one.PropertyType)), setting =>
         {
-            object options = Activator.CreateInstance(setting.DeclaringType!)!;
+            object options = Activator.CreateInstance(setting.ReflectedType!)!;
             string text = _texts.GetValueOrDefault(setting.PropertyType) ?? $"{setting.GetValue(options) is not true}";
 
             SectionOf($"{setting.Name}={text}").Bind(options);

@@ -20,22 +20,27 @@ public sealed partial class DefaultTests
     [Fact]
     public void Each_documented_number_or_flag_is_the_initial_value()
     {
-        string[] sources = [.. Golden.Find("src", "*.cs").Select(path => Golden.Read($"src/{path}"))];
+        ILookup<string, string> sources = (
+            from path in Golden.Find("src", "*.cs")
+            let source = Golden.Read($"src/{path}")
+            from declaration in TypeDeclaration().Matches(source)
+            select (Type: declaration.Groups["name"].Value, Source: source))
+            .ToLookup(one => one.Type, one => one.Source, StringComparer.Ordinal);
         var documented =
             from type in PublicTypes.All
             where type.Name.EndsWith("Options", StringComparison.Ordinal) || type == typeof(AutopilotConfig)
                 || type == typeof(HttpLimits)
-            from source in sources
-            where source.Contains($"class {type.Name}\n", StringComparison.Ordinal)
-                || source.Contains($"record {type.Name}\n", StringComparison.Ordinal)
-            from member in source.Split("\n\n")
+            where !type.IsAbstract
             from property in PublicTypes.SettersOf(type)
+            from source in sources[property.DeclaringType!.Name]
+            from member in source.Split("\n\n")
             where member.Contains($" {property.Name} {{ get;", StringComparison.Ordinal)
             let stated = StatedDefault().Match(member.Replace("\n    ///", "", StringComparison.Ordinal))
             where stated.Success && property.PropertyType != typeof(bool?) // Its null stands for a rule.
             select (Name: $"{type.Name}.{property.Name}", Stated: NumberOf(stated), Actual: InitialNumberOf(property));
 
         Assert.Contains(documented, one => one.Name is "AutopilotConfig.LastContactThreshold");
+        Assert.Contains(documented, one => one.Name is "RaftServerOptions.ElectionTimeout");
         AssertEach(documented, one => Assert.True(one.Stated == one.Actual, $"{one}"));
     }
 
@@ -60,12 +65,15 @@ public sealed partial class DefaultTests
     };
 
     private static long InitialNumberOf(PropertyInfo property) =>
-        property.GetValue(Activator.CreateInstance(property.DeclaringType!)) switch
+        property.GetValue(Activator.CreateInstance(property.ReflectedType!)) switch
         {
             Duration duration => (long)duration.ToTimeSpan().TotalMilliseconds,
             TimeSpan span => (long)span.TotalMilliseconds,
             var number => Convert.ToInt64(number, CultureInfo.InvariantCulture),
         };
+
+    [GeneratedRegex(@"(class|record) (?<name>\w+)(\n| :)", RegexOptions.ExplicitCapture, Timeout.Infinite)]
+    private static partial Regex TypeDeclaration();
 
     [GeneratedRegex(
         @"[Dd]efault:? (?<value>true|false|yes|no|\d+(,\d{3})*)( (?<unit>ms|s|min|h|KiB|MiB|GiB))?[.;,](?!\d)",

@@ -38,8 +38,8 @@ public sealed class LeaseTests
     [Theory]
     [InlineData(0, false)]
     [InlineData(0, true)]
-    [InlineData(RaftOptions.ClockDriftPpmDefault, false)]
-    [InlineData(RaftOptions.ClockDriftPpmDefault, true)]
+    [InlineData(ConsensusOptions.ClockDriftPpmDefault, false)]
+    [InlineData(ConsensusOptions.ClockDriftPpmDefault, true)]
     [Extended]
     public void No_read_is_stale_when_another_server_campaigns_early(int driftPpm, bool restarts)
     {

@@ -3,8 +3,8 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Tests.Worlds;
 
 /// <summary>
-/// Checks that the entries in a server's memory cost at most <see cref="Server.ServerOptions.LogMemoryBytes"/> and four entries.
-/// It counts those that the log holds, and those that wait for the state machine.
+/// Checks that the entries in a server's memory cost at most <see cref="Server.CommonServerOptions.LogMemoryBytes"/> and four
+/// entries. It counts those that the log holds, and those that wait for the state machine.
 /// </summary>
 /// <param name="boundOf">Returns a server's setting, by its number.</param>
 /// <param name="nodeOf">Returns a server's engine.</param>

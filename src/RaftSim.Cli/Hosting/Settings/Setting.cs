@@ -45,8 +45,14 @@ public sealed record Setting(string Name, string Group, string ValuePlaceholder,
     /// </summary>
     public PropertyInfo? Property { get; init; }
 
-    /// <summary>The largest valid value, if the setting is an <see cref="int"/>.</summary>
-    public int Max { get; init; } = int.MaxValue;
+    /// <summary>
+    /// The properties that do the same in a program, such as <c>Tls.CaFile</c>. They belong to <c>RaftServerOptions</c>, unless
+    /// they begin with another type.
+    /// </summary>
+    public IReadOnlyList<string> LibraryNames { get; init; } = [];
+
+    /// <summary>The valid values of a number that has an upper limit.</summary>
+    public (long Min, long Max)? Range { get; init; }
 
     /// <summary>
     /// Whether 0 is treated as unset, so that the next source applies. Source: Nomad's merging of the agent's autopilot block.
@@ -55,6 +61,9 @@ public sealed record Setting(string Name, string Group, string ValuePlaceholder,
 
     /// <summary>Whether the setting is a flag, which is on if it is named without a value.</summary>
     public bool IsFlag => ValuePlaceholder.Length == 0;
+
+    /// <summary>Whether an object has the <see cref="Property"/>.</summary>
+    public bool BelongsTo(object options) => Property?.DeclaringType?.IsInstanceOfType(options) == true;
 
     /// <summary>
     /// Creates the command-line option. It is always string-valued, so that all sources are parsed the same way.

@@ -45,7 +45,7 @@ internal sealed class LeadershipSessions(ThisServer self, IdGenerator identities
         {
             if (_pendingReads.Remove(reads[i].Context, out MonoTime requestedAt))
             {
-                _confirmedUntil = MonoTime.Max(_confirmedUntil, requestedAt + self.Options.Raft.LeaseDuration);
+                _confirmedUntil = MonoTime.Max(_confirmedUntil, requestedAt + self.Options.LeaseDuration);
             }
         }
     }

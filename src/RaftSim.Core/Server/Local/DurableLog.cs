@@ -15,7 +15,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     {
         SegmentBytes = self.Options.SegmentBytes,
         MarksOnRequest = true,
-        Paging = self.IsLogPaged ? new LogPaging(self.Options.Raft.Budget, IsAlwaysLoaded) : null,
+        Paging = self.IsLogPaged ? new LogPaging(self.Options.Budget, IsAlwaysLoaded) : null,
         RequestedId = self.Options.Id,
         NewId = identities.NewServerId(),
         NewDisk = identities.NewDiskId(),

@@ -5,7 +5,7 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Identifies a state machine call that is skipped because it throws. Its string form is used in
-/// <see cref="ServerOptions.SkipCommands"/>, on the wire and in storage.
+/// <see cref="CommonServerOptions.SkipCommands"/>, on the wire and in storage.
 /// </summary>
 /// <param name="Index">The index of the entry in Raft's log.</param>
 /// <param name="Checksum">A checksum that distinguishes the entry from others at that index, such as in other clusters.</param>

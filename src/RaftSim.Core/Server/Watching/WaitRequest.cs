@@ -1,8 +1,8 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// A blocking query on the receiving server's state machine. It waits for at most <see cref="ServerOptions.RequestTimeout"/>. It
-/// is never forwarded. Reply: <see cref="WatchReply"/>, also on timeout.
+/// A blocking query on the receiving server's state machine. It waits for at most
+/// <see cref="CommonServerOptions.RequestTimeout"/>. It is never forwarded. Reply: <see cref="WatchReply"/>, also on timeout.
 /// </summary>
 internal abstract record WaitRequest : ServerRequest
 {
@@ -22,7 +22,7 @@ internal sealed record WaitForIndexRequest(LogIndex Index) : WaitRequest;
 internal sealed record WatchRequest(LogIndex After) : WaitRequest
 {
     /// <summary>
-    /// Whether it fails on a server that has diverged, or has had no leader for <see cref="ServerOptions.RpcHoldTimeout"/>.
+    /// Whether it fails on a server that has diverged, or has had no leader for <see cref="CommonServerOptions.RpcHoldTimeout"/>.
     /// </summary>
     public bool NeedsLeader { get; init; }
 }

@@ -32,19 +32,19 @@ internal sealed record ScenarioTiming
     /// <summary>The product's defaults.</summary>
     public static ScenarioTiming Default { get; } = new();
 
-    /// <summary>RaftSim's <see cref="ServerOptions.ElectionTimeout"/>.</summary>
+    /// <summary>RaftSim's <see cref="Raft.ConsensusOptions.ElectionTimeout"/>.</summary>
     public Duration? ElectionTimeout { get; init; }
 
-    /// <summary>RaftSim's <see cref="ServerOptions.HeartbeatInterval"/>.</summary>
+    /// <summary>RaftSim's <see cref="Raft.ConsensusOptions.HeartbeatInterval"/>.</summary>
     public Duration? HeartbeatInterval { get; init; }
 
-    /// <summary>RaftSim's <see cref="ServerOptions.FailureTimeout"/>.</summary>
+    /// <summary>RaftSim's <see cref="CommonServerOptions.FailureTimeout"/>.</summary>
     public Duration? FailureTimeout { get; init; }
 
-    /// <summary>RaftSim's <see cref="ServerOptions.AutopilotStateInterval"/>.</summary>
+    /// <summary>RaftSim's <see cref="CommonServerOptions.AutopilotStateInterval"/>.</summary>
     public Duration? AutopilotStateInterval { get; init; }
 
-    /// <summary>RaftSim's <see cref="ServerOptions.AutopilotReconcileInterval"/>.</summary>
+    /// <summary>RaftSim's <see cref="CommonServerOptions.AutopilotReconcileInterval"/>.</summary>
     public Duration? AutopilotReconcileInterval { get; init; }
 
     /// <summary>How long RaftSim keeps a failed server.</summary>

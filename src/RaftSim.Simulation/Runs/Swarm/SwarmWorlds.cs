@@ -182,7 +182,7 @@ internal static class SwarmWorlds
 
     // Leases depend on the clocks, so with leases the drift goes up to the permitted limit.
     private static int DriftMaxOf(Draw draw, bool hasLeases) => hasLeases
-        ? RaftOptions.ClockDriftPpmLimit >> draw.Below(SwarmKey.Drift, 3)
+        ? ConsensusOptions.ClockDriftPpmLimit >> draw.Below(SwarmKey.Drift, 3)
         : 100 << draw.Below(SwarmKey.Drift, 10);
 
     // Draws how often snapshots are taken, from every few entries to never, and how much of the log is kept, from

@@ -43,8 +43,8 @@ public sealed class Section6_4_1Tests
     [Theory]
     [InlineData(0, 999_999_000)]
     [InlineData(DriftPpm, 904_760_904)]
-    [InlineData(RaftOptions.ClockDriftPpmDefault, 818_180_818)]
-    [InlineData(RaftOptions.ClockDriftPpmLimit, 666_665_666)]
+    [InlineData(ConsensusOptions.ClockDriftPpmDefault, 818_180_818)]
+    [InlineData(ConsensusOptions.ClockDriftPpmLimit, 666_665_666)]
     public void The_lease_starts_when_the_round_is_sent(int driftPpm, long nanos)
     {
         TestServer leader = ReadyLeader(driftPpm: driftPpm);

@@ -1,7 +1,5 @@
 using System.Globalization;
-using System.Reflection;
 using System.Text.Json;
-using RaftSim.Autopilot;
 using RaftSim.Cli;
 using RaftSim.Cli.Settings;
 using RaftSim.Http;
@@ -14,40 +12,18 @@ namespace RaftSim.Integration.Tests.Cli;
 [Deterministic]
 public sealed class SettingsTests : IDisposable
 {
-    // These settings have special options, with other names or combined from several.
-    private static readonly string[] _ofTheCommands =
-    [
-        nameof(RaftServerOptions.Ephemeral),
-        nameof(RaftServerOptions.Name), nameof(RaftServerOptions.Id), nameof(RaftServerOptions.DataFolder),
-        nameof(RaftServerOptions.Bind), nameof(RaftServerOptions.Address), nameof(RaftServerOptions.Peers),
-        nameof(RaftServerOptions.Meta), nameof(RaftServerOptions.InitialAutopilot), nameof(RaftServerOptions.Transport),
-        nameof(RaftServerOptions.Version), nameof(RaftServerOptions.Engine), nameof(RaftServerOptions.Tcp),
-        nameof(RaftServerOptions.Join), nameof(RaftServerOptions.WaitToJoin), nameof(RaftServerOptions.Tls),
-        nameof(RaftServerOptions.Certificates),
-        nameof(RaftServerOptions.RedundancyZone), nameof(RaftServerOptions.UpgradeVersion),
-        nameof(RaftServerOptions.LeaderPriority),
-        nameof(RaftServerOptions.NonVotingServer),
-    ];
-
     private static readonly Setting[] _settings = [.. KnownSettings.Common.Where(setting => setting.Property is not null)];
 
     private readonly TempDirectory _directory = new();
 
     public void Dispose() => _directory.Dispose();
 
-    [Fact]
-    public void Every_setting_of_the_library_is_offered()
-    {
-        IEnumerable<PropertyInfo> offered = typeof(RaftServerOptions).GetProperties()
-            .Where(property => !_ofTheCommands.Contains(property.Name, StringComparer.Ordinal))
-            .Concat(typeof(AutopilotConfig).GetProperties(BindingFlags.Public | BindingFlags.Instance))
-            .Concat(typeof(HttpLimits).GetProperties())
-            .Concat(typeof(TlsOptions).GetProperties());
-
-        Assert.Equal(
-            offered.Select(property => property.Name).Order(StringComparer.Ordinal),
-            _settings.Select(setting => setting.Property!.Name).Order(StringComparer.Ordinal));
-    }
+    // SETTINGS.md lists the properties of RaftServerOptions that have no flag.
+    [Theory]
+    [InlineData(typeof(HttpLimits))]
+    [InlineData(typeof(TlsOptions))]
+    public void Every_property_is_declared_as_a_setting(Type options) =>
+        Assert.Empty(options.GetProperties().Except(_settings.Select(setting => setting.Property)));
 
     [Theory]
     [InlineData("option")]
@@ -56,7 +32,7 @@ public sealed class SettingsTests : IDisposable
     public void Every_setting_arrives_from_every_source(string source)
     {
         KeyValuePair<Setting, string>[] given = [.. _settings.Select(setting => new KeyValuePair<Setting, string>(
-            setting, DifferentValue(setting.Default!)))];
+            setting, DifferentValue(setting)))];
         if (source is "key")
         {
             File.WriteAllText(Path.Combine(_directory.Path, "appsettings.json"), JsonSerializer.Serialize(new
@@ -82,8 +58,7 @@ public sealed class SettingsTests : IDisposable
 
         AssertEach(given, one =>
         {
-            object owner = new object[] { options, options.InitialAutopilot, limits, tls }
-                .Single(target => target.GetType() == one.Key.Property!.DeclaringType);
+            object owner = new object[] { options, options.InitialAutopilot, limits, tls }.Single(one.Key.BelongsTo);
             object? value = one.Key.Property!.GetValue(owner);
             Assert.Equal(one.Value, string.Create(CultureInfo.InvariantCulture, $"{value}"), ignoreCase: true);
         });
@@ -108,12 +83,13 @@ public sealed class SettingsTests : IDisposable
     }
 
     // Returns a different value in the usual notation.
-    private static string DifferentValue(string usual) => usual switch
+    private static string DifferentValue(Setting setting) => setting.Default switch
     {
         "true" => "false",
         "false" => "true",
-        _ when ulong.TryParse(usual, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number) => $"{(number / 2) + 1}",
-        _ when Duration.TryParse(usual, out Duration span, out _) => $"{span * 2}",
-        _ => usual + "x",
+        var usual when long.TryParse(usual, NumberStyles.None, CultureInfo.InvariantCulture, out long number) =>
+            $"{(number == setting.Range?.Max ? number - 1 : number + 1)}",
+        var usual when Duration.TryParse(usual, out Duration span, out _) => $"{span + Duration.Seconds(1)}",
+        var usual => usual + "x",
     };
 }

@@ -147,9 +147,10 @@ public sealed class ConfigurationTests
         Assert.Equal(2, wrong.Failures.Count());
         Assert.StartsWith("Raft:ElectionTimeout \"x\": ", wrong.Failures.First(), StringComparison.Ordinal);
         Assert.StartsWith(
-            "Raft:A, Raft:B, Raft:C and 2 more: no such setting; the settings are Name, Region, ",
+            "Raft:A, Raft:B, Raft:C and 2 more: no such setting; the settings are DataFolder, ",
             wrong.Failures.Last(),
             StringComparison.Ordinal);
+        Assert.Contains(", Name, Region, ", wrong.Failures.Last(), StringComparison.Ordinal);
         Assert.DoesNotContain("secret", wrong.Message, StringComparison.Ordinal);
     }
 

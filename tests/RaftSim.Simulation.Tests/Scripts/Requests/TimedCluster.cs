@@ -92,7 +92,7 @@ internal sealed class TimedCluster : ScriptedCluster
 
     public CountingMachine MachineOf(int server) => (CountingMachine)World.StateMachine(server);
 
-    /// <summary>Starts a server again, with a value for <see cref="ServerOptions.SkipCommands"/> if there is one.</summary>
+    /// <summary>Starts a server again, with a value for <see cref="CommonServerOptions.SkipCommands"/> if there is one.</summary>
     public void Restart(int server, string? skips = null)
     {
         World.Kill(server);

@@ -12,7 +12,7 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// </summary>
 internal sealed class ProbedCluster : ScriptedCluster
 {
-    /// <summary>The usual <see cref="ServerOptions.SnapshotEntries"/>.</summary>
+    /// <summary>The usual <see cref="CommonServerOptions.SnapshotEntries"/>.</summary>
     public const int Every = 10;
 
     /// <summary>Enough for two heartbeats and a snapshot, and far too short for a retry.</summary>
