@@ -3,6 +3,7 @@ using System.CommandLine.Parsing;
 using Fastenshtein;
 using RaftSim.Cli.Api;
 using RaftSim.Cli.Output;
+using RaftSim.Cli.Settings;
 using RaftSim.Server;
 
 namespace RaftSim.Cli.Syntax;
@@ -84,7 +85,10 @@ internal static class ParseErrors
         IEnumerable<string> options = command.Options.Where(static option => !option.Hidden).Select(NameOf).Append("--help");
         if (typed.StartsWith('-'))
         {
-            return Suggest(typed.Split('=')[0], options);
+            string flag = typed.Split('=')[0];
+            return KnownSettings.FindByLibraryName(flag) is { } meant && options.Contains(meant.Option, StringComparer.Ordinal)
+                ? meant.Option
+                : Suggest(flag, options);
         }
 
         // The user may have typed an option without its dashes.

@@ -74,6 +74,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("cluster --sevrers 3", "error: \"--sevrers\": no such command or option; did you mean \"--servers\"?")]
     [InlineData("cluster --servers 10", "error: --servers \"10\": must be a number from 1 to 9")]
     [InlineData("cluster --servers x", "error: --servers \"x\": must be a number from 1 to 9")]
+    [InlineData("server --bind=127.0.0.1:0", "error: \"--bind=127.0.0.1:0\": no such command or option; did you mean \"--rpc\"?")]
     [InlineData("cluster --base-port 65535", "error: --base-port \"65535\": must be a number from 0 to 65513")]
     [InlineData(
         "cluster --ephemeral --base-port 0 --election-timeout 5",
