@@ -19,7 +19,7 @@ internal sealed class SettingOptions
     }
 
     /// <summary>Reads the values from the command line and all other sources.</summary>
-    public SettingValues Read(ParseResult parsed, Terminal terminal, SettingWarnings? warnings = null)
+    public SettingValues Read(ParseResult parsed, Terminal terminal, WarningWriter? warnings = null)
     {
         List<KeyValuePair<Setting, string>> specified = [];
         foreach ((Setting setting, Option<string?> option) in _options)

@@ -2,7 +2,7 @@ namespace RaftSim.Cli.Settings;
 
 /// <summary>Prints each warning about settings once. Thread-safe.</summary>
 /// <param name="output">The standard error stream.</param>
-internal sealed class SettingWarnings(TextWriter output)
+internal sealed class WarningWriter(TextWriter output)
 {
     private readonly Lock _gate = new();
     private readonly HashSet<string> _printed = new(StringComparer.Ordinal);
