@@ -1,8 +1,8 @@
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// What .NET's configuration binder makes of an engine's name. It only causes a warning: clusters that were bound in this way
-/// have always run the built-in engine, and a replaced server must still join them.
+/// What .NET's configuration binder makes of an engine's name. The binder cannot set an engine, so the name only causes a
+/// warning. Without this type, the key would be lost unnoticed.
 /// </summary>
 internal sealed record BoundEngineName(string Name) : IRaftEngine
 {
