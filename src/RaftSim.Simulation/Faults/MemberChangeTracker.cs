@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Faults;
 /// <summary>
 /// Finds the servers that a leader promotes, and those that it adds again after they were removed or lost their disks.
 /// </summary>
-internal sealed class MemberChangeTracker(World world)
+internal sealed class MemberChangeTracker(IReadOnlyWorld world)
 {
     private readonly bool[] _wasMember = new bool[world.ServerCount];
 

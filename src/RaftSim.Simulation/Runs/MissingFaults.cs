@@ -34,7 +34,8 @@ internal static class MissingFaults
                 + "and no DisableUpgradeMigration",
             CanMigrate),
         SettingsRace => new(
-            "a run longer than FailureTimeout", static world => world.Runner.Length > world.Parts.Servers[0].Options.FailureTimeout),
+            "a run longer than FailureTimeout",
+            static world => world.Runner.Length > world.Parts.Servers[0].Options.FailureTimeout),
         FaultKind.Recovery => new("the default SimOptions.StateMachine", static world => !world.Parts.HasUserMachine),
         _ => null,
     };

@@ -66,6 +66,9 @@ internal interface IReadOnlyWorld
     /// </summary>
     bool IsPresent(int server);
 
+    /// <inheritdoc cref="SimWorld.IsUp"/>
+    bool IsUp(int server);
+
     /// <inheritdoc cref="SimWorld.Status"/>
     RaftStatus Status(int server);
 

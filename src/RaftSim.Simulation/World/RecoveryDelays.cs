@@ -38,7 +38,7 @@ internal sealed class RecoveryDelays(IReadOnlyWorld world)
 
     public Duration HealthReport => Announcements + (Excess(static one => one.AutopilotStateInterval) * Exchanges);
 
-    /// <summary>How long divergence may go unreported in all. An idle server samples only for every fifth health report.</summary>
+    /// <summary>How long divergence may go unreported. An idle server samples only for every fifth health report.</summary>
     public Duration DivergenceReport => Duration.Seconds(60) + (HealthReport * 10);
 
     public Duration Stabilization =>

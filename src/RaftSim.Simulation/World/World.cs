@@ -8,7 +8,9 @@ namespace RaftSim.Simulation;
 /// Servers and their clients on simulated hardware. A world injects no fault and checks no invariant by itself: it publishes what
 /// happens to its <see cref="Listeners"/>. It fails only where it cannot go on, as when a server throws or replies twice.
 /// </summary>
-/// <remarks>Its parts own their state, and reach each other through it: a step can crash a server, and a start is a step.</remarks>
+/// <remarks>
+/// Its parts own their state, and reach each other through it: a step can crash a server, and a start is a step.
+/// </remarks>
 internal sealed class World : IReadOnlyWorld
 {
     /// <summary>Creates a world whose servers start with <see cref="Start"/>, so that listeners can subscribe first.</summary>

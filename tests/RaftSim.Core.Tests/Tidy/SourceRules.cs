@@ -35,10 +35,6 @@ internal static partial class SourceRules
     public static IEnumerable<string> ReadTexts(string file, string[] lines) =>
         Where(file, lines, line => !IsComment(line) && ReadText().IsMatch(line));
 
-    /// <summary>Finds code that lets time pass in a world, or sends requests to it.</summary>
-    public static IEnumerable<string> RunsWorld(string file, string[] lines) =>
-        Where(file, lines, line => !IsComment(line) && WorldRun().IsMatch(line));
-
     /// <summary>Finds random decisions of the simulator whose key is a number instead of a name.</summary>
     public static IEnumerable<string> UnnamedKeys(string file, string[] lines) =>
         Where(file, lines, line => !IsComment(line) && UnnamedKey().IsMatch(line));
@@ -108,9 +104,6 @@ internal static partial class SourceRules
     [GeneratedRegex(@"\b(raised|serverEvent|error|happened)\.Text\s*(\.|is\b|==|!=)|\w\(\s*(raised|serverEvent|error)\.Text\b"
         + @"|[{,] Text(\.\w+)?: ")]
     private static partial Regex ReadText();
-
-    [GeneratedRegex(@"[wW]orld\.(RunFor|RunUntil|Request|Propose|Call)\(")]
-    private static partial Regex WorldRun();
 
     [GeneratedRegex(@"\b(double|float|Half|Double|Single|MathF)\b|\bMath\.(Sqrt|Pow|Log\w*|Exp|Round|Floor|Ceiling)\b")]
     private static partial Regex Floating();

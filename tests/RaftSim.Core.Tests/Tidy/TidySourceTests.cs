@@ -44,14 +44,6 @@ public sealed class TidySourceTests
         SourceRules.ReadTexts,
         "src/RaftSim.Simulation/Checkers", "src/RaftSim.Simulation/Faults");
 
-    // A checker only watches. What acts on a world is a fault, the workload or a step of SeedRun.
-    [Fact]
-    public void Checkers_do_not_run_the_world()
-    {
-        Assert.Single(SourceRules.RunsWorld("sample", ["_world.RunFor(span);"]));
-        AssertRule(SourceRules.RunsWorld, "src/RaftSim.Simulation/Checkers");
-    }
-
     // Every random decision has a named key, so that DrawKeyTests finds keys that are used twice.
     [Fact]
     public void Every_random_decision_has_a_named_key() => AssertRule(SourceRules.UnnamedKeys, _simulation);

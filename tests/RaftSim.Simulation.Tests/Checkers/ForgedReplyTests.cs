@@ -19,6 +19,8 @@ public sealed class ForgedReplyTests
 
     private string FollowerId => _world.Status(Follower).Self.Value;
 
+    private ReplyValidity Replies => _world.Checkers.Find<ReplyValidity>()!;
+
     [Fact]
     public void An_error_without_a_cause_is_detected()
     {
@@ -74,7 +76,7 @@ public sealed class ForgedReplyTests
     public void A_force_leave_of_a_live_server_is_detected()
     {
         RemoveServerRequest request = new(FollowerId, null);
-        _world.Checkers.Find<ReplyValidity>()!.OnInput(_world.At(_leader), ServerInput.Requested(999, request with { OnlyFailed = true }));
+        Replies.OnInput(_world.At(_leader), ServerInput.Requested(999, request with { OnlyFailed = true }));
         _world.Node(_leader).Handle([ServerInput.Requested(999, request)], _world.At(_leader).TimeAt(_world.Parts.Timeline.Now));
         Assert.Contains("must not remove it", Caught("removal-answers", () => { }), StringComparison.Ordinal);
     }
@@ -101,7 +103,7 @@ public sealed class ForgedReplyTests
             _world.Node(Follower).Handle([ServerInput.StopRequested()], _world.At(Follower).TimeAt(_world.Parts.Timeline.Now)));
         Assert.Contains("without being asked", unasked, StringComparison.Ordinal);
 
-        void Pretend(int server) => _world.Checkers.Find<ReplyValidity>()!.OnInput(_world.At(server), ServerInput.StopRequested());
+        void Pretend(int server) => Replies.OnInput(_world.At(server), ServerInput.StopRequested());
     }
 
     // After the faults, a reply that would be possible under faults is no longer accepted.

@@ -84,7 +84,8 @@ public sealed class AddressTests
         int[] all = [0, 1, 2, 3, 4];
         ServerId absent = world.Status(4).Self;
         Array.ForEach(all, world.Kill);
-        world.Parts.Addresses.Move(all, [world.AddressOf(4), .. all[..3].Select(world.AddressOf), world.Parts.Addresses.NewAddress()]);
+        world.Parts.Addresses.Move(
+            all, [world.AddressOf(4), .. all[..3].Select(world.AddressOf), world.Parts.Addresses.NewAddress()]);
         Array.ForEach(all[..4], world.Restart);
         int leader = world.AwaitLeader();
         SortedSet<ServerId> failed = [];

@@ -125,7 +125,8 @@ public sealed class RareCaseTests
             world.Kill(1);
             long before = world.Parts.Disks.DiskOperations(1);
             world.Restart(1);
-            world.Await(() => world.At(1).IsObserved || world.Parts.Disks.DiskOperations(1) - before == most, "a part of the start");
+            world.Await(
+                () => world.At(1).IsObserved || world.Parts.Disks.DiskOperations(1) - before == most, "a part of the start");
             return world.Parts.Disks.DiskOperations(1) - before;
         }
     }

@@ -31,7 +31,7 @@ public sealed class RecoveryRunTests
         world.AwaitLeader();
         RecoveredIndexes recoveries = new(world.Parts);
         bool[] done =
-            [.. Enumerable.Range(1, 12).Select(key => new RecoveryRun(world.Parts, recoveries, new Draw((ulong)key)).TryRun([0]))];
+            [.. Enumerable.Range(1, 12).Select(key => new RecoveryRun(world.Parts, recoveries, new((ulong)key)).TryRun([0]))];
         Assert.Contains(true, done);
         Assert.Contains(false, done);
     }

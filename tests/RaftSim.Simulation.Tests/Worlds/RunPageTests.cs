@@ -81,7 +81,7 @@ public sealed partial class RunPageTests
 
     [Theory]
     [InlineData("States", typeof(RowState))]
-    [InlineData("Outcomes", typeof(RequestOutcome))]
+    [InlineData("Outcomes", typeof(RecordedOutcome))]
     public void Every_state_has_a_label(string list, Type states)
     {
         string words = Regex.Match(Write(out _), $@"const {list} = \[(?<words>[^\]]*)\];").Groups["words"].Value;

@@ -100,7 +100,8 @@ public sealed partial class StopRuleTests
         AssertEach(Enumerable.Range(0, 9), pair => Assert.Equal(StopVerdictKind.Safe, Check(world, pair / 3, pair % 3).Kind));
 
         void Write(int server) => world.Parts.Calls.CallAsClient(
-            server, new ProposeRequest("x"u8.ToArray()), _ => world.Parts.Clients.After(Duration.Milliseconds(1), () => Write(server)));
+            server, new ProposeRequest("x"u8.ToArray()),
+            _ => world.Parts.Clients.After(Duration.Milliseconds(1), () => Write(server)));
     }
 
     [Fact]

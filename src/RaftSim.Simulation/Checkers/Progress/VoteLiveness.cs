@@ -13,7 +13,8 @@ namespace RaftSim.Simulation.Checkers;
 /// <param name="hasLeases">
 /// Returns whether servers also promise not to vote for an election timeout after a start (§6.4.1).
 /// </param>
-internal sealed class VoteLiveness(Func<int, MonoTime> clock, Func<int, Duration> timeoutOf, Func<int, bool> hasLeases) : IBuiltInChecker
+internal sealed class VoteLiveness(Func<int, MonoTime> clock, Func<int, Duration> timeoutOf, Func<int, bool> hasLeases)
+    : IBuiltInChecker
 {
     private readonly PerServer<Voter> _voters = new(_ => new Voter());
 

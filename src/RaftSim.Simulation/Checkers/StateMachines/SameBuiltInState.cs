@@ -1,8 +1,8 @@
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks at the end of a run that servers that have emitted the same committed entries have the same built-in state, from the log
-/// or from a snapshot. It is applied in the same step, ahead of the user's state machine.
+/// Checks at the end of a run that servers that have emitted the same committed entries have the same built-in state, from the
+/// log or from a snapshot. It is applied in the same step, ahead of the user's state machine.
 /// </summary>
 internal sealed class SameBuiltInState(IReadOnlyWorld world) : IBuiltInChecker
 {

@@ -91,7 +91,7 @@ public sealed partial class SimNetwork
             return;
         }
 
-        foreach (Link link in Links)
+        foreach (Link link in AllLinks)
         {
             link.Reconnect();
         }

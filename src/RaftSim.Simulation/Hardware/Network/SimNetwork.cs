@@ -153,7 +153,7 @@ public sealed partial class SimNetwork
         Slowdown = 1;
         _slowEffect.Set(null);
         SetBurstLoss(0);
-        foreach (Link link in Links)
+        foreach (Link link in AllLinks)
         {
             link.Heal();
         }
@@ -164,7 +164,8 @@ public sealed partial class SimNetwork
 
     /// <summary>Whether there is a fault that <see cref="Heal"/> ends.</summary>
     internal bool IsImpaired => Slowdown > 1 || BurstLossPerMille > 0 || _side.Any(side => side != _side[0])
-        || Links.Any(link => link.IsCut || link.IsBulkStalled || link.BytesPerSecond is not null || IsSlow(link.From, link.To));
+        || AllLinks.Any(link =>
+            link.IsCut || link.IsBulkStalled || link.BytesPerSecond is not null || IsSlow(link.From, link.To));
 
     /// <summary>Returns whether messages between these servers take longer than usual.</summary>
     internal bool IsSlow(int from, int to) => Slowdown > 1 || _links[from]?[to] is { Slowdown: > 1 } or { Delay.Nanos: > 0 };
@@ -357,7 +358,7 @@ public sealed partial class SimNetwork
         isDrawn && FaultFilter?.Invoke(kind, link.From, link.To, link.Count, envelope) != false;
 
     // All links that were ever used.
-    private IEnumerable<Link> Links => _links.SelectMany(row => row ?? []).OfType<Link>();
+    private IEnumerable<Link> AllLinks => _links.SelectMany(row => row ?? []).OfType<Link>();
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private Link LinkOf(int from, int to) =>
@@ -415,7 +416,7 @@ public sealed partial class SimNetwork
         }
 
         _addresses[to.Value] = server;
-        foreach (Link link in Links)
+        foreach (Link link in AllLinks)
         {
             if (link.To == server)
             {

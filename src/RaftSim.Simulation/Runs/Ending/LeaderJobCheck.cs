@@ -24,7 +24,8 @@ internal static class LeaderJobCheck
         bool hasEnded = isFastNetwork && world.RunUntil(() => !run.IsActive, server.Options.ElectionTimeout * 2);
         if (hasEnded && server.Status.Term == term && server.TimeAt(world.Timeline.Now) >= run.ExpiresAt)
         {
-            world.Fail(LeaderJobs.InvariantName, $"the leadership session of server {server.Number} has expired without any fault");
+            world.Fail(
+                LeaderJobs.InvariantName, $"the leadership session of server {server.Number} has expired without any fault");
         }
     }
 }

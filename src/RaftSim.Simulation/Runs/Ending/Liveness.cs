@@ -143,7 +143,8 @@ internal sealed class Liveness(World world, SkippedChecks skipped, AutopilotMode
             world.Membership.IsHeterogeneous && _expectsPromotions ? _policy.FindViolation() : ("", "");
         world.Fail(
             name.Length > 0 ? name : Name,
-            $"{MembershipBound.Rounded()} after all faults ended, {(reason.Length > 0 ? reason : message)}: {world.DescribeServers()}");
+            $"{MembershipBound.Rounded()} after all faults ended, {(reason.Length > 0 ? reason : message)}: "
+            + world.DescribeServers());
     }
 
     private void RequireVersionsReported()
@@ -175,7 +176,8 @@ internal sealed class Liveness(World world, SkippedChecks skipped, AutopilotMode
         if (world.Membership.IsHeterogeneous)
         {
             world.Fail(Name,
-                $"the set of voters became correct {StabilityTries} times, but changed again each time: {world.DescribeServers()}");
+                $"the set of voters became correct {StabilityTries} times, but changed again each time: "
+                + world.DescribeServers());
         }
     }
 

@@ -65,8 +65,8 @@ internal sealed class StoryRunner(Action<SimWorld> story, int servers, SimOption
         try
         {
             // SimWorld.Run only returns a violation, and the story may have caught one.
-            failure = Catch(() => story(world)) ?? Catch(() => world.Result.RequireSuccess()) ?? Catch(world.Parts.Observer.RequireLogs)
-                ?? Catch(world.Runner.Story.Run);
+            failure = Catch(() => story(world)) ?? Catch(() => world.Result.RequireSuccess())
+                ?? Catch(world.Parts.Observer.RequireLogs) ?? Catch(world.Runner.Story.Run);
         }
         finally
         {

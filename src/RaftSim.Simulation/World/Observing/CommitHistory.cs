@@ -34,7 +34,8 @@ internal sealed class CommitHistory
     {
         ReplicaLog log = observation.Log;
         LogIndex commit = observation.Now.Commit;
-        if (commit <= Last || commit > log.LastIndex || Returned?.Number == observation.Server || log.HashAt(Last) != HashAt(Last))
+        if (commit <= Last || commit > log.LastIndex || Returned?.Number == observation.Server
+            || log.HashAt(Last) != HashAt(Last))
         {
             return;
         }

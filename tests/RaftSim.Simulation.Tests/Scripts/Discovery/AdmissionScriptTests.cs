@@ -276,7 +276,8 @@ public sealed class AdmissionScriptTests : FormedClusterTests
         int[] moved = [Leader, Follower];
         Array.ForEach([0, 1, 2], World.Kill);
         World.Parts.Addresses.Move(
-            [Leader, Follower, away], [World.Parts.Addresses.NewAddress(), World.AddressOf(away), World.Parts.Addresses.NewAddress()]);
+            [Leader, Follower, away],
+            [World.Parts.Addresses.NewAddress(), World.AddressOf(away), World.Parts.Addresses.NewAddress()]);
         Array.ForEach(moved, server => Cluster.Start(server, [0, 1, 2]));
         Cluster.Await(
             () => Array.Exists(moved, Leads), Cluster.FailureTimeout * 4, "the servers that have moved elect no leader");

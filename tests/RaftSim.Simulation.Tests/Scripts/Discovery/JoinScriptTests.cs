@@ -22,7 +22,8 @@ public sealed class JoinScriptTests : FormedClusterTests
         Form(seed);
         StartWaiting(Joiner);
         StartWaiting(Outsider);
-        ServerAddress dead = World.Parts.Addresses.NewAddress(), own = World.AddressOf(Joiner), member = World.AddressOf(Follower);
+        ServerAddress dead = World.Parts.Addresses.NewAddress();
+        ServerAddress own = World.AddressOf(Joiner), member = World.AddressOf(Follower);
         JoinReply alone = Cluster.Ask<JoinReply>(Joiner, new JoinRequest([own]));
         Assert.True(alone == new JoinReply(0, $"{own} is s{Joiner} itself", ""), $"the answer is {alone}");
         World.Network.Block(Joiner, Leader);
