@@ -43,7 +43,7 @@ public readonly record struct AppliedEntry(LogIndex Index, Term Term, WallTime T
     /// <inheritdoc cref="ClusterState.RestoreIndexOffset"/>
     internal ulong RestoreIndexOffset { get; init; }
 
-    /// <summary>Whether a server of 0.12.0 or earlier may apply it, with whose results and events ours must agree.</summary>
+    /// <summary>Whether release 0.12.0 or earlier may have applied it, so that its result and events must be the same.</summary>
     internal bool PrecedesNullBytes { get; init; }
 
     /// <summary>Whether the entry only advances the cluster time.</summary>

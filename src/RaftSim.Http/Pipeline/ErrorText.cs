@@ -29,7 +29,7 @@ internal static class ErrorText
     }
 
     /// <summary>
-    /// Returns the message for a request that must wait for an upgrade. By its first four words, clients of 0.12.0 know that the
+    /// Returns the message for a request that must wait for an upgrade. By its first four words, HTTP clients know that the
     /// request was not executed.
     /// </summary>
     public static string OfUpgrade(ErrorReply error) => $"Not ready to serve until all servers are upgraded: {error.Text}";

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.WebSockets;
 using System.Text;
-using RaftSim.Runtime;
 
 namespace RaftSim.Http;
 
@@ -102,7 +101,7 @@ internal sealed class UpgradeRequest : DelegatingHandler
         _ => $"sent no HTTP response: {NeedsHttp1}, and accept this server's client certificate (ClientCertificateValidation)",
     };
 
-    // The response is from a proxy, from middleware, or from a server of version 0.4.0.
+    // The response is from a proxy or from middleware.
     private string DescribeForeignResponse(int status) => status switch
     {
         >= 300 and < 400 => $"it redirects to {_location}; use the HTTPS ports in Peers and set UseTls, or exempt this path from "
@@ -113,7 +112,7 @@ internal sealed class UpgradeRequest : DelegatingHandler
         400 when BodyHas("certificate") => "a proxy does not accept this server's ClientCertificate",
         400 or 426 => $"{NeedsUpgrade}, and its AllowedHosts must include {Url.Host}",
         401 or 407 => "a proxy or middleware requires its own authentication; exempt this path",
-        403 => $"a proxy or middleware refuses it, or it {TcpHandshake.IsTooOld}",
+        403 => "a proxy or middleware refuses it",
         200 or 404 or 405 => "the program must call MapRaftWebSockets; if the path has another prefix, set PeerPath",
         502 or 503 or 504 => "a proxy cannot reach the server, or the server is starting or stopping",
         _ => "see the logs of that server and of any proxy before it",

@@ -32,13 +32,8 @@ internal sealed class WebSocketAcceptor(TcpTransport transport, ServerAddress se
             return ServeAsync(context, socket => new(socket, revoked));
         }
 
-        if (HandshakeMessage.Verify(headers[WebSocketHeaders.Hello].ToString(), credentials.Keys, null) is var (hello, key))
-        {
-            return ChallengeAsync(context, hello, key, revoked);
-        }
-
-        return headers.ContainsKey(WebSocketHeaders.SecretHash) && !headers.ContainsKey(WebSocketHeaders.Hello)
-            ? Refuse(context, $"it {TcpHandshake.IsTooOld}", TcpRejection.Version)
+        return HandshakeMessage.Verify(headers[WebSocketHeaders.Hello].ToString(), credentials.Keys, null) is var (hello, key)
+            ? ChallengeAsync(context, hello, key, revoked)
             : Refuse(context, "it does not have the shared secret");
     }
 

@@ -14,7 +14,4 @@ internal static class WebSocketHeaders
 
     /// <summary>The client's intermediate CAs, in Base64. ASP.NET Core does not expose those of the TLS handshake.</summary>
     public const string Intermediates = "X-RaftSim-Intermediates";
-
-    /// <summary>The credential of release 0.4.0. It is never accepted, and only shows that the sender is too old.</summary>
-    public const string SecretHash = "X-RaftSim-Secret";
 }

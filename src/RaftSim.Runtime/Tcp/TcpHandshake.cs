@@ -14,10 +14,6 @@ internal static class TcpHandshake
     /// <summary>The framing version of this server.</summary>
     public const string FramingVersion = "2";
 
-    /// <summary>The end of the refusal of a server that has only framing version 1.</summary>
-    public const string IsTooOld = "runs RaftSim 0.4.0 or earlier, which is too old for this server: upgrade the cluster to "
-        + "0.12.0 first, or stop all servers and upgrade them together";
-
     private const string Magic = "RaftSim";
 
     // Sent instead of a version to a peer that connects without TLS.
@@ -107,7 +103,7 @@ internal static class TcpHandshake
             await SendLineAsync(channel, FramingVersion, "refused", cancellation).ConfigureAwait(false);
             throw new TcpHandshakeException(version is FramingVersion
                 ? $"the other side asks for {laneName}, which this server does not accept"
-                : $"the other side {DescribeOtherVersion(version)}{DescribeProxy(channel, version)}")
+                : $"the other side {DescribeOtherVersion(version)}")
             {
                 Cause = TcpRejection.Version,
                 MayBeHarmless = version is FramingVersion && laneName is Stream or Trial,
@@ -163,12 +159,7 @@ internal static class TcpHandshake
     }
 
     private static string DescribeOtherVersion(string version) =>
-        version is "1" ? IsTooOld : $"uses transport version {version}, but this server uses {FramingVersion}";
-
-    // Release 0.12.0 falls back to version 1 if the response to its upgrade lacks the header.
-    private static string DescribeProxy(TransportChannel channel, string version) => channel is WebSocketChannel && version is "1"
-        ? ". If it runs a later release, make the proxy pass the response header X-RaftSim-Transport"
-        : "";
+        version is "1" ? Compatibility.TooOld : $"uses transport version {version}, but this server uses {FramingVersion}";
 
     private static ValueTask SendLineAsync(
         TransportChannel channel, string version, string token, CancellationToken cancellation) =>

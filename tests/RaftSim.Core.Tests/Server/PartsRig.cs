@@ -98,7 +98,6 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
             PeerListHash = 0,
             Intent = JoinIntent.None,
             CommandLevel = ClusterCommand.CurrentLevel,
-            SupportsInquiries = true,
         }),
     };
 

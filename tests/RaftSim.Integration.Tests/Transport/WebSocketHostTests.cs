@@ -288,7 +288,7 @@ public sealed class WebSocketHostTests
     }
 
     [Fact]
-    public async Task The_refusal_of_framing_version_1_also_names_the_header_that_a_proxy_must_pass()
+    public async Task Framing_version_1_is_refused_as_too_old()
     {
         await using WebHosts hosts = new();
         await hosts.StartAsync(0, _anonymous);
@@ -297,7 +297,7 @@ public sealed class WebSocketHostTests
 
         await client.SendAsync("RaftSim 1 bulk\n"u8.ToArray(), WebSocketMessageType.Binary, true, CancellationToken.None);
 
-        Assert.EndsWith(WebSocketHeaders.Version, await hosts.Log.LineWithAsync("too old"), StringComparison.Ordinal);
+        await hosts.Log.LineWithAsync("too old for this server: upgrade the cluster to 0.13.0 first");
         await WebHosts.AssertClosedAsync(client);
     }
 

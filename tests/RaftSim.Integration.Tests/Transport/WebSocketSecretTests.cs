@@ -33,22 +33,7 @@ public sealed class WebSocketSecretTests
         await hosts.Log.LineWithAsync($"it does not have {RefusedSecret}");
     }
 
-    [Fact]
-    public async Task Release_0_4_0_is_refused_although_it_has_the_secret()
-    {
-        await using WebHosts hosts = new(servers: 2);
-        await using WebListener old = await WebListener.StartAsync(hosts.PortOf(1));
-        await hosts.StartAsync(0, new() { WebSockets = static options => options.Secret = WebHosts.Secret });
-        string hash = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(WebHosts.Secret)));
-
-        Assert.Equal((HttpStatusCode.Forbidden, null), await hosts.UpgradeAsync(0, WebSocketHeaders.SecretHash, hash));
-
-        Assert.EndsWith(TcpHandshake.IsTooOld, await hosts.Log.LineWithAsync("Closed a connection"), StringComparison.Ordinal);
-        Assert.EndsWith(TcpHandshake.IsTooOld, await hosts.Log.LineWithAsync("status 403"), StringComparison.Ordinal);
-        Assert.DoesNotContain(WebSocketHeaders.SecretHash, (await old.NextRequestAsync()).Keys);
-    }
-
-    // The MACs are from an independent implementation of TRANSPORT.md. Release 0.12.0 sends either flag.
+    // The MACs are from an independent implementation of TRANSPORT.md. The flag may have any value.
     [Theory]
     [InlineData("0", "92E624B9DF3F6A00A4FBDF45C5D38D238735F3E474CA0FA067A66FF6F21AD171")]
     [InlineData("1", "E7AC99B1567226C1BB725C7373A669798EFEB3CAF6D3514C2E04200AC3407DDC")]

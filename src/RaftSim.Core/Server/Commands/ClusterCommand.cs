@@ -7,9 +7,6 @@ namespace RaftSim.Server;
 /// </summary>
 internal abstract record ClusterCommand
 {
-    /// <summary>The lowest level that applies a raise of the <see cref="ClientIndexes"/>.</summary>
-    internal const int RaisedIndexesLevel = 5;
-
     /// <summary>The lowest level at which results and events keep a null array of bytes.</summary>
     internal const int NullBytesLevel = 5;
 
@@ -19,8 +16,8 @@ internal abstract record ClusterCommand
     /// <summary>The lowest level that skips a failed command automatically.</summary>
     internal const int FailedCommandsLevel = 6;
 
-    /// <summary>The level of release 0.12.0. Every member is assumed to have it, because a lower one is refused.</summary>
-    internal const int OldestLevel = 4;
+    /// <summary>The level of release 0.13.0. Every member is assumed to have it, because a lower one is refused.</summary>
+    internal const int OldestLevel = 5;
 
     /// <summary>
     /// The level of this release. It grows with each new kind of request or command, so that a leader can wait until every server
@@ -43,7 +40,7 @@ internal abstract record ClusterCommand
     internal int RequiredVersion { get; init; }
 
     /// <summary>
-    /// Whether a server below <see cref="NullBytesLevel"/> must stop here, because its result or events could differ.
+    /// Whether its result and events keep a null array of bytes even if the log has not recorded <see cref="NullBytesLevel"/>.
     /// </summary>
     internal bool RequiresNullBytes { get; init; }
 

@@ -6,10 +6,8 @@ namespace RaftSim.Server;
 internal sealed record AdmissionRefusal(ReasonCode Reason, string Text)
 {
     // What an older release cannot do, for OlderRelease.
-    public const string LacksRaisedIndexes = "cannot follow this cluster's recovery or restore";
     public const string LacksKeys = "lacks the idempotency keys that this cluster has used";
     public const string LacksSkips = "cannot skip the commands that have failed in this cluster";
-    public const string LacksNullBytes = "turns a null byte[] into an empty one, unlike all others";
 
     public static AdmissionRefusal Mismatch(ReasonCode reason, string mismatch) => new(reason, $"{mismatch}: it is not admitted");
 

@@ -8,7 +8,7 @@ namespace RaftSim.Server;
 /// docs/internals/decisions/0009-joining-by-request.md.
 /// </summary>
 internal sealed class AdmissionRules(
-    ThisServer self, MemberDirectory members, ClusterState state, Compatibility compatibility, CommandGate gate, KeyGate keys)
+    ThisServer self, MemberDirectory members, Compatibility compatibility, CommandGate gate, KeyGate keys)
 {
     private const int NameLengthMax = 256;
 
@@ -91,13 +91,11 @@ internal sealed class AdmissionRules(
     // Returns why a release with this command level cannot follow the cluster, if it cannot.
     private string? FindLack(int level) => level switch
     {
-        < ClusterCommand.RaisedIndexesLevel when state.HasRaisedIndexes => AdmissionRefusal.LacksRaisedIndexes,
         < ClusterCommand.IdempotencyKeysLevel when keys.IsUsed => AdmissionRefusal.LacksKeys,
 
         // The skip of an awaited command may be in the log already.
         < ClusterCommand.FailedCommandsLevel when self.Skips.HasAutomatic || self.Skips.Awaited is { IsAutomatic: true } =>
             AdmissionRefusal.LacksSkips,
-        < ClusterCommand.NullBytesLevel when state.KeepsNullBytes && self.HasBytesInJson => AdmissionRefusal.LacksNullBytes,
         _ => null,
     };
 

@@ -8,8 +8,7 @@ namespace RaftSim.Server;
 /// themselves are in the apply stage: <see cref="SessionMachine"/>.
 /// </summary>
 internal sealed class Proposer(
-    ThisServer self, ClientRequests clients, ClusterState state, Compatibility compatibility, LeaderClock clock, CommandGate gate,
-    KeyGate keys)
+    ThisServer self, ClientRequests clients, ClusterState state, LeaderClock clock, CommandGate gate, KeyGate keys)
 {
     // The latest session time, when it was computed, and the leader term for which it is valid.
     private Duration _sessionTime;
@@ -24,10 +23,6 @@ internal sealed class Proposer(
 
     /// <summary>The reply to a command that is rejected for lack of capacity.</summary>
     public static ErrorReply Busy => new(ServerErrorKind.Busy, "too many commands are waiting to be committed");
-
-    /// <summary>The value of <see cref="ClusterCommand.RequiresNullBytes"/> for a new command.</summary>
-    public bool RequiresNullBytes =>
-        self.HasBytesInJson && (state.KeepsNullBytes || compatibility.IsSupportedByAll(ClusterCommand.NullBytesLevel));
 
     private bool HasCapacity => self.Raft.HasCapacity;
 
@@ -119,7 +114,7 @@ internal sealed class Proposer(
                 return;
             }
 
-            command = command with { Clock = clock.Advance(now), RequiresNullBytes = RequiresNullBytes };
+            command = command with { Clock = clock.Advance(now), RequiresNullBytes = self.HasBytesInJson };
         }
 
         if (!CommandWire.TryEncode(command, out ReadOnlyMemory<byte> bytes, out string problem))

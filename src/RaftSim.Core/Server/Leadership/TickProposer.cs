@@ -71,7 +71,7 @@ internal sealed class TickProposer(ThisServer self, IdGenerator identities, Appl
             Id = identities.NextCommand(self.Id),
             Time = self.WallTimeAt(now),
             Clock = time,
-            RequiresNullBytes = proposer.RequiresNullBytes,
+            RequiresNullBytes = self.HasBytesInJson,
         };
         _proposedIndex = proposer.ProposeInternal(tick, now) ?? LogIndex.Zero;
         return _proposedIndex > LogIndex.Zero;

@@ -8,6 +8,10 @@ namespace RaftSim.Server;
 /// </summary>
 internal sealed class Compatibility(ThisServer self, MemberDirectory members, ClientRequests clients, ClusterState state)
 {
+    /// <summary>The end of every refusal of a server whose release is too old.</summary>
+    public const string TooOld = "runs RaftSim 0.12.0 or earlier, which is too old for this server: upgrade the cluster to "
+        + "0.13.0 first, or stop all servers and upgrade them together";
+
     private int LevelOf(in ConfiguredServer server) => members.Find(server)?.Announcement?.CommandLevel ?? AssumedLevelOf(server);
 
     // The level of a member that has not announced itself to this leader.
@@ -49,8 +53,7 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
 
     /// <summary>Returns the refusal of a server that is <see cref="Announcement.IsTooOld"/>.</summary>
     public static string DescribeTooOld(in Envelope envelope, Announcement other) =>
-        $"{other.Name} at {envelope.FromAddress} runs RaftSim 0.9.0 or earlier, which cannot be in one cluster with this "
-        + "release: upgrade through 0.12.0, or stop all servers and upgrade them together";
+        $"{other.Name} at {envelope.FromAddress} {TooOld}";
 
     /// <summary>Returns the error for a server of another engine; null if the engines are equal, or one is unknown.</summary>
     public string? FindEngineMismatch(in Envelope envelope, Announcement other)
@@ -151,12 +154,6 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
 
         return announcement.CommandLevel < request.Level ? Unsupported(self.Raft.Leader, announcement) : null;
     }
-
-    /// <summary>
-    /// Whether the leader may refuse a command for its version without <see cref="ErrorReply.AwaitsUpgrade"/>, as 0.12.0 does.
-    /// </summary>
-    public bool MayLeaderRefuseUnmarked(ProposeRequest command) => command.RequiredVersion > state.UsedVersion
-        && members.FindLeader(self.Raft.Leader)?.Announcement is not { CommandLevel: > ClusterCommand.OldestLevel };
 
     /// <summary>Whether a request must wait until <see cref="CheckLeaderSupport"/> knows the leader's release.</summary>
     public bool IsWaitingForLeader(ServerRequest request) =>

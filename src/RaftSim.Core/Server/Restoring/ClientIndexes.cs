@@ -14,7 +14,7 @@ namespace RaftSim.Server;
 // 3. Servers agree. One process reads the clock, and the entry has the result. Whether session ids are client indexes is decided
 //    when applying (ClusterState.IndexFloor), because a leader may propose an opening before it has applied the raise.
 // 4. No server passes a raise without applying it. Releases up to 0.12.0 halt at the entry, refuse every later snapshot and
-//    checkpoint (SnapshotMap), and are not admitted. A log without a raise replays as it always has.
+//    checkpoint (SnapshotMap), and are refused as peers. A log without a raise replays as it always has.
 // 5. No leader after a recovery lacks the raise: see MembershipRecovery, and OfflineRecovery of the engine dotnext.
 
 /// <summary>Chooses where client indexes continue after a history whose end is not known.</summary>

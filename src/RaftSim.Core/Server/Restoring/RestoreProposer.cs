@@ -13,15 +13,13 @@ namespace RaftSim.Server;
 //    resume.
 // 3. Exactly-once semantics. Client sessions are left unchanged, so a retried command is not applied again.
 // 4. Indexes fall, because the source cluster kept running after the state was saved. The commit raises them (ClientIndexes).
-//    While a member is known to be too old for that kind of commit, an ordinary one raises all but the ids of client sessions.
 //
 // The next snapshot is taken right after the commit.
 
 /// <summary>Proposes the steps by which an operator replaces the replicated state with a saved one.</summary>
 internal sealed class RestoreProposer(
     ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, ServerOutbox outbox,
-    ClientRequests clients, ClusterState state, RestoreProgress restores, Compatibility compatibility, CommandGate gate,
-    KeyGate keys, Proposer proposer)
+    ClientRequests clients, ClusterState state, RestoreProgress restores, CommandGate gate, KeyGate keys, Proposer proposer)
 {
     // How long a new leader waits for the free space of a server. A longer wait would exceed the default RpcHoldTimeout.
     private static readonly Duration _statsTimeout = Duration.Seconds(1);
@@ -223,7 +221,7 @@ internal sealed class RestoreProposer(
         commit = commit with
         {
             SavedIndex = commit.SavedIndex + (ClientIndexes.AboveLost(known, time) - savedIndex),
-            RaisesIndexes = !compatibility.IsAnyKnownBelow(ClusterCommand.RaisedIndexesLevel),
+            RaisesIndexes = true,
         };
         return true;
     }

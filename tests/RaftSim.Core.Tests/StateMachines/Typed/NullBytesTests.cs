@@ -78,8 +78,8 @@ public sealed partial class NullBytesTests
 
     [Theory]
     [InlineData(0, false, WithEmpty)]
-    [InlineData(ClusterCommand.OldestLevel, false, WithEmpty)]
-    [InlineData(ClusterCommand.OldestLevel, true, WithNull)]
+    [InlineData(ClusterCommand.NullBytesLevel - 1, false, WithEmpty)]
+    [InlineData(ClusterCommand.NullBytesLevel - 1, true, WithNull)]
     [InlineData(ClusterCommand.NullBytesLevel, false, WithNull)]
     public void Results_and_events_keep_null_once_the_log_says_that_all_servers_do(int level, bool isRequired, string expected)
     {

@@ -4,7 +4,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Both engines refuse a member of release 0.9.0 or earlier. <c>TooOldScriptTests</c> has the other cases.</summary>
+/// <summary>Both engines refuse a member of release 0.12.0 or earlier. <c>TooOldScriptTests</c> has the other cases.</summary>
 public sealed class TooOldTests
 {
     [Theory]
@@ -18,7 +18,7 @@ public sealed class TooOldTests
             {
                 TestBed.KeepDeadServers(options);
                 TestBed.Connect(options, hub, message => message.Body is Announcement said && IsOld(said.Name)
-                    ? ServerMessage.Of(said with { SupportsInquiries = false })
+                    ? ServerMessage.Of(said with { CommandLevel = ClusterCommand.OldestLevel - 1 })
                     : message);
             },
             engine: engine);

@@ -33,24 +33,6 @@ public sealed class AwaitedUpgradeTests
     }
 
     [Fact]
-    public async Task A_follower_recognizes_the_refusal_of_an_older_leader()
-    {
-        LoopbackHub hub = new();
-        await using LocalCluster cluster = await StartAsync(options => TestBed.Connect(options, hub, AsOlderRelease));
-        LocalServer follower = (await cluster.StabilizeAsync()).Others.First(static server => server.Name is not "s3");
-
-        await RequireRefusalAsync(503, () => new RaftClient(follower).ApplyAsync(VersionedMachine.Twice));
-
-        static ServerMessage AsOlderRelease(ServerMessage message) => message.Body switch
-        {
-            Announcement said => ServerMessage.Of(said with { CommandLevel = ClusterCommand.OldestLevel }),
-            ForwardedReply { Reply: ErrorReply error } reply =>
-                ServerMessage.Of(reply with { Reply = error with { AwaitsUpgrade = false } }),
-            _ => message,
-        };
-    }
-
-    [Fact]
     public async Task A_variable_that_must_wait_gets_503_and_the_command_line_does_not_wait()
     {
         await using LocalCluster cluster = await TestBed.StartAsync(

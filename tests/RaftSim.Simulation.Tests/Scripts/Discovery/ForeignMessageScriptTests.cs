@@ -91,7 +91,6 @@ public sealed class ForeignMessageScriptTests : FormedClusterTests
                 PeerListHash = 0,
                 Intent = JoinIntent.None,
                 CommandLevel = ClusterCommand.CurrentLevel,
-                SupportsInquiries = true,
             }),
         }))]);
         World.RunFor(DiscoveryCluster.Soon);

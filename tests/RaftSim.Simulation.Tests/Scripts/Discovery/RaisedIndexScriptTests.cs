@@ -7,8 +7,6 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// <summary>A restore of another cluster's state raises indexes and session ids to the leader's wall clock.</summary>
 public sealed class RaisedIndexScriptTests : FormedClusterTests
 {
-    private const int Joiner = 3;
-
     // 2023-11-14 in microseconds, shortly before the servers' date.
     private const ulong ClockMin = 1_700_000_000_000_000;
 
@@ -37,35 +35,6 @@ public sealed class RaisedIndexScriptTests : FormedClusterTests
 
         Assert.False(World.Node(Leader).State.HasRaisedIndexes);
         Assert.InRange(NextIndex(), 1UL, LongerLog);
-    }
-
-    [Theory]
-    [Seeds]
-    public void An_older_member_gets_a_commit_that_it_can_apply(ulong seed)
-    {
-        Form(seed);
-        Downgrade(Follower);
-
-        Assert.IsType<CommandReply>(Restore(LongerLog));
-
-        Assert.False(World.Node(Leader).State.HasRaisedIndexes);
-        Assert.InRange(NextIndex(), ClockMin, 2 * ClockMin);
-    }
-
-    [Theory]
-    [Seeds]
-    public void An_older_server_is_not_admitted_afterwards(ulong seed)
-    {
-        Form(seed);
-        Restore(LongerLog);
-        Downgrade(Joiner);
-        Array.ForEach([ReasonCode.OlderRelease, ReasonCode.Rejected], Cluster.Expect);
-
-        Cluster.Start(Joiner, [Joiner], options => options with { Join = [World.AddressOf(Leader)] });
-        World.RunFor(Cluster.Interval * 3);
-
-        Assert.False(Cluster.IsConfigured(Joiner, Leader));
-        Assert.Contains(World.ServerEvents, static one => one.Code.Reason == ReasonCode.OlderRelease);
     }
 
     [Theory]
@@ -118,13 +87,6 @@ public sealed class RaisedIndexScriptTests : FormedClusterTests
         Cluster.Ask<CommandReply>(Leader, new RestoreSnapshotRequest(new(RestoreVerb.Verify, id, 1)));
         RestoreSnapshotRequest commit = new(new(RestoreVerb.Commit, id, 1) { SavedIndex = new(savedIndex) });
         return Cluster.ReplyTo(World.Request(Leader, commit), Cluster.Interval);
-    }
-
-    private void Downgrade(int server)
-    {
-        Cluster.AlterAnnouncements(
-            (from, _, said) => from == server ? said with { CommandLevel = ClusterCommand.OldestLevel } : said);
-        World.RunFor(Cluster.Interval + Soon);
     }
 
     private ulong NextIndex() => Cluster.Ask<CommandReply>(Asked, ScriptedCluster.Note("after")).Index.Value;

@@ -3,21 +3,19 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Tests.Scripts;
 
-/// <summary>A server of release 0.9.0 or earlier is refused. The cluster fails a script if a refusal is reported twice.</summary>
+/// <summary>A server of release 0.12.0 or earlier is refused. The cluster fails a script if it is reported twice.</summary>
 public sealed class TooOldScriptTests : FormedClusterTests
 {
     private const int Joiner = 3;
-    private const string WayOut = "upgrade through 0.12.0, or stop all servers and upgrade them together";
+    private const string WayOut = "upgrade the cluster to 0.13.0 first, or stop all servers and upgrade them together";
 
     private static EventCode Refusal => new(EventAction.Contact, EventPhase.Refused, ReasonCode.OlderRelease);
 
-    [Theory]
-    [InlineData(ClusterCommand.OldestLevel, false)]
-    [InlineData(ClusterCommand.OldestLevel - 1, true)]
-    public void A_joiner_is_admitted_only_after_its_upgrade(int level, bool supportsInquiries)
+    [Fact]
+    public void A_joiner_is_admitted_only_after_its_upgrade()
     {
         Form(1);
-        Announce(Joiner, level, supportsInquiries);
+        Announce(Joiner);
         StartJoiner();
         Cluster.AwaitReport(Leader, Refusal, WayOut, Soon);
         Cluster.AwaitReport(Joiner, new(EventAction.JoinCluster, EventPhase.Refused, ReasonCode.Rejected), WayOut, Soon);
@@ -115,23 +113,39 @@ public sealed class TooOldScriptTests : FormedClusterTests
         Cluster.Forbid(() => !Cluster.IsEmpty(Joiner), Cluster.FailureTimeout, "the server gets a log");
     }
 
+    [Fact]
+    public void Every_announcement_has_the_flag_that_release_0_13_0_requires()
+    {
+        CreateWorld(1);
+        HashSet<bool> flags = [];
+        Cluster.AlterAnnouncements((_, _, said) =>
+        {
+            flags.Add(said.SupportsInquiries);
+            return said;
+        });
+
+        Array.ForEach(Members, server => Cluster.Start(server, Members));
+        World.RunFor(Cluster.FailureTimeout);
+
+        Assert.Equal([true], flags);
+    }
+
     private void StartJoiner() =>
         Cluster.Start(Joiner, [Joiner], options => options with { Join = [World.AddressOf(Leader)] });
 
-    // By default, as release 0.9.0 does.
-    private void Announce(int server, int level = ClusterCommand.OldestLevel, bool supportsInquiries = false)
+    // By default, as release 0.12.0 does.
+    private void Announce(int server, int level = 4)
     {
         Array.ForEach([ReasonCode.OlderRelease, ReasonCode.Rejected], Cluster.Expect);
         Cluster.AlterAnnouncements((from, _, said) => from != server ? said : said with
         {
             CommandLevel = level,
-            SupportsInquiries = supportsInquiries,
 
             // An old leader requests no confirmation.
             WantsAnswer = said.WantsAnswer && said.IndexToConfirm == LogIndex.Zero,
         });
     }
 
-    // To release 0.12.0.
-    private void Upgrade(int server) => Announce(server, supportsInquiries: true);
+    // To release 0.13.0.
+    private void Upgrade(int server) => Announce(server, level: 5);
 }

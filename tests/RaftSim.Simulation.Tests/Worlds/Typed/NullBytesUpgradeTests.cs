@@ -7,7 +7,7 @@ using RaftSim.Wire;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 
-/// <summary>Tests a nullable array of bytes in fault tests, and beside servers of release 0.12.0.</summary>
+/// <summary>Tests a nullable array of bytes in fault tests, and after an upgrade from release 0.12.0.</summary>
 public sealed partial class NullBytesUpgradeTests
 {
     private static RaftSerializer Json => BytesJson.Default;
@@ -36,41 +36,24 @@ public sealed partial class NullBytesUpgradeTests
         Assert.NotEqual(0, compared);
     }
 
-    [Fact]
-    public void Results_keep_null_once_all_servers_are_upgraded_and_an_older_one_must_then_stop()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Results_keep_null_even_if_the_log_records_a_member_of_an_older_release(bool hasOlderMember)
     {
         SimWorld world = new(seed: 1, 3, new() { StateMachine = static () => new Machine<Plain, Plain>() });
-        int older = (world.AwaitLeader() + 1) % 3;
+        int leader = world.AwaitLeader();
 
-        Assert.Equal(("""{"Data":""}""", false), ApplyBeside(world, older));
-        Assert.Equal(("""{"Data":null}""", true), ApplyBeside(world, older: null));
+        Assert.Equal(("""{"Data":null}""", true), ApplyBeside(world, hasOlderMember ? (leader + 1) % 3 : null));
+        Assert.Equal(!hasOlderMember, world.Node(leader).State.KeepsNullBytes);
     }
 
     [Fact]
-    public void An_older_server_need_not_stop_if_the_context_has_no_bytes()
+    public void A_command_is_not_marked_if_the_context_has_no_bytes()
     {
         SimWorld world = new(seed: 1, 3, new() { StateMachine = static () => new Counter() });
 
         Assert.Equal(("1", false), ApplyBeside(world, older: null, "1"));
-    }
-
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void An_older_server_is_admitted_only_if_the_context_has_no_bytes(bool hasBytes)
-    {
-        SimWorld world = new(seed: 1, 4, new()
-        {
-            StateMachine = () => hasBytes ? new Machine<Plain, Plain>() : new Counter(), Newcomers = 1, NewcomersJoin = true,
-        });
-        world.AwaitLeader();
-        RunBeside(world, older: 3, static _ => { });
-
-        world.AddServer();
-        world.RunFor(Duration.Seconds(10));
-
-        Assert.Equal(hasBytes ? 3 : 4, world.Node(world.AwaitLeader()).Raft!.Configuration.Servers.Length);
-        Assert.Equal(hasBytes, world.ServerEvents.Any(static one => one.Code.Reason == ReasonCode.OlderRelease));
     }
 
     [Fact]
@@ -112,10 +95,10 @@ public sealed partial class NullBytesUpgradeTests
             }
 
             return from == older && sent.Message.Body is Announcement said
-                ? sent with { Message = ServerMessage.Of(said with { CommandLevel = ClusterCommand.OldestLevel }) }
+                ? sent with { Message = ServerMessage.Of(said with { CommandLevel = ClusterCommand.NullBytesLevel - 1 }) }
                 : sent;
         };
-        world.RunFor(Duration.Seconds(10));
+        world.RunFor(Duration.Seconds(2));
     }
 
     private static async Task<FaultTest<SimpleStateMachine>> UpgradeAsync(Func<SimpleStateMachine> newer, byte[] command)
