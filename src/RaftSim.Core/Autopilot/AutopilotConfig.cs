@@ -12,12 +12,6 @@ public sealed record AutopilotConfig
     /// <summary>The settings that a first leader writes if no others were configured (Nomad's defaults).</summary>
     public static AutopilotConfig Default => new();
 
-    /// <summary>The settings that are all zero or false.</summary>
-    internal static AutopilotConfig Zero { get; } = new()
-    {
-        CleanupDeadServers = false, LastContactThreshold = default, MaxTrailingLogs = 0, ServerStabilizationTime = default,
-    };
-
     /// <summary>Whether dead servers are removed. Nomad's default: true.</summary>
     [Setting(SettingGroup.Autopilot, "Remove dead servers")]
     public bool CleanupDeadServers { get; init; } = true;

@@ -238,11 +238,8 @@ public enum ReasonCode : byte
     /// <summary>A server other than the requested one was elected.</summary>
     AnotherElected,
 
-    /// <summary>Every autopilot setting is zero or false, probably because the request misspelled them.</summary>
-    EverySettingZero,
-
     /// <summary>A state machine called its own server, which would then wait for that same state machine.</summary>
-    CalledFromStateMachine,
+    CalledFromStateMachine = 39,
 
     /// <summary>A clone is running: another process with the same id and a copy of the data directory.</summary>
     CopiedFolder,

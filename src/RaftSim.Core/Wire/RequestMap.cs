@@ -50,9 +50,8 @@ internal static class RequestMap
             }),
         Request<QueryRequest>(
             RequestCase.Query,
-            (query, wire) => wire.Query =
-                new() { Query = Wrap(query.Query), Stale = query.Stale, TakesReadIndex = query.PrefersReadIndex },
-            wire => new(CheckSize(wire.Query.Query), wire.Query.Stale) { PrefersReadIndex = wire.Query.TakesReadIndex }),
+            (query, wire) => wire.Query = new() { Query = Wrap(query.Query), Stale = query.Stale },
+            wire => new(CheckSize(wire.Query.Query), wire.Query.Stale)),
         Request<ReadIndexRequest>(RequestCase.ReadIndex, (_, wire) => wire.ReadIndex = new(), _ => new()),
         Request<OpenSessionRequest>(
             RequestCase.OpenSession,

@@ -41,9 +41,9 @@ internal sealed class WebSocketAcceptor(TcpTransport transport, ServerAddress se
         ? new IPEndPoint(ip, context.Connection.RemotePort).ToString()
         : context.Connection.Id;
 
-    private Task Refuse(HttpContext context, string reason, TcpRejection cause = TcpRejection.Certificate)
+    private Task Refuse(HttpContext context, string reason)
     {
-        transport.Rejections.Add(cause, RemoteOf(context), reason);
+        transport.Rejections.Add(TcpRejection.Certificate, RemoteOf(context), reason);
         context.Response.StatusCode = StatusCodes.Status403Forbidden;
         return Task.CompletedTask;
     }

@@ -89,7 +89,7 @@ internal static partial class ServerLog
         }
 
         bool isWarning = raised.Kind == ServerEventKind.Refused || raised.Code.Action == EventAction.RefillLog
-            || raised.Code.Reason is ReasonCode.EverySettingZero or ReasonCode.StateDiffers;
+            || raised.Code.Reason == ReasonCode.StateDiffers;
         return isWarning ? LogLevel.Warning : LogLevel.Information;
     }
 

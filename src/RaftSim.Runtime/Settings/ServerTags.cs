@@ -64,8 +64,7 @@ internal static class ServerTags
             tags[ServerTraits.PruneDelayTag] = options.PruneDelay.ToString();
         }
 
-        // Leaders up to 0.4.0 accept only this value.
-        if (options.NonVotingServer || ServerTraits.IsReadReplica(tags))
+        if (options.NonVotingServer)
         {
             tags[ServerTraits.NonVoterTag] = "1";
         }

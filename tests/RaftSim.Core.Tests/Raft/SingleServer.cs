@@ -46,7 +46,7 @@ internal static class SingleServer
         TestServer server = PreCandidate(voters, terms, term, configure);
         for (int i = 2; i <= (voters / 2) + 1; i++)
         {
-            server.Step(PreVoteReply(i, term + 1));
+            server.Step(PreVoteReply(server, i, term + 1));
         }
 
         Assert.Equal(RaftRole.Candidate, server.Status.Role);
@@ -93,8 +93,8 @@ internal static class SingleServer
     public static RaftMessage PreVote(int from, ulong term, ulong index, ulong logTerm) =>
         Vote(from, term, index, logTerm) with { Kind = RaftMessageKind.PreVote };
 
-    public static RaftMessage PreVoteReply(int from, ulong term, bool reject = false) =>
-        VoteReply(from, term, reject) with { Kind = RaftMessageKind.PreVoteReply };
+    public static RaftMessage PreVoteReply(TestServer candidate, int from, ulong term, bool reject = false) =>
+        VoteReply(from, term, reject) with { Kind = RaftMessageKind.PreVoteReply, Round = candidate.PreVoteRound };
 
     public static RaftMessage Vote(int from, ulong term, ulong index, ulong logTerm) => new()
     {

@@ -56,6 +56,9 @@ internal sealed class TestServer
     /// <summary>Sent messages that the test has not taken yet.</summary>
     public List<RaftMessage> Sent { get; } = [];
 
+    /// <summary>The round of the latest request for pre-votes, which a reply must echo.</summary>
+    public ulong PreVoteRound { get; private set; }
+
     /// <summary>The entries that this incarnation handed out as committed.</summary>
     public List<LogEntry> Committed { get; } = [];
 
@@ -115,6 +118,7 @@ internal sealed class TestServer
             {
                 CheckRestsOnDisk(message);
                 Sent.Add(message);
+                PreVoteRound = message.Kind == RaftMessageKind.PreVote ? message.Round : PreVoteRound;
             }
 
             foreach (ReadOnlyMemory<LogEntry> slice in ready.Committed)

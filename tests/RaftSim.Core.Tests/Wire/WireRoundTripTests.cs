@@ -247,7 +247,6 @@ public sealed class WireRoundTripTests
     {
         CommandId id = new(new("s1"), 2, 3);
         Assert.IsType<ReadIndexRequest>(Sent(new ReadIndexRequest()));
-        Assert.True(Assert.IsType<QueryRequest>(Sent(new QueryRequest(default) { PrefersReadIndex = true })).PrefersReadIndex);
         ForwardedReply reply = new(id, new ReadIndexReply(new(7))) { Term = new(4) };
         Assert.Equal(reply, RequestMap.From(RequestMap.To(reply)));
 

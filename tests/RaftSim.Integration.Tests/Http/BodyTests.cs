@@ -139,8 +139,9 @@ public sealed class BodyTests
     [Fact]
     public async Task Odd_autopilot_configuration_is_as_recorded()
     {
-        AutopilotConfig config = AutopilotConfig.Zero with
+        AutopilotConfig config = new()
         {
+            CleanupDeadServers = false,
             LastContactThreshold = new(-1_500),
             ServerStabilizationTime = new(3_661_500_000_000),
             MaxTrailingLogs = ulong.MaxValue,

@@ -106,7 +106,10 @@ public sealed class PayloadTests
     [Fact]
     public Task An_explicit_zero_or_false_stays() => Accepts(
         """{"cleanupDeadServers":false,"LastContactThreshold":"0s","MaxTrailingLogs":0,"ServerStabilizationTime":"0"}""",
-        AutopilotConfig.Zero);
+        new()
+        {
+            CleanupDeadServers = false, LastContactThreshold = default, MaxTrailingLogs = 0, ServerStabilizationTime = default,
+        });
 
     [Fact]
     public async Task A_misspelled_field_is_logged()

@@ -66,8 +66,7 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
 
     private StopVerdict CheckAvailability()
     {
-        // A leader of an early release reports no commit index.
-        if (Raft.Commit > LogIndex.Zero && Raft.Index > Raft.Commit)
+        if (Raft.Index > Raft.Commit)
         {
             // The change may be waiting for the repair of these servers.
             return check.Stopping.All(id => id != agent.Status.Leader && IsOutOfService(id))

@@ -91,11 +91,8 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
         bool isBetter = isNewer || reported is { Member.Version.Length: 0 };
         bool preferLocal = reported is null || (heard.Announcement is not null && isBetter);
         AgentMember member = preferLocal ? Describe(heard.Id, heard.Address, heard.Announcement) : reported!.Member;
-
-        // The roster of a 0.12.0 leader has no code versions. A server that has been silent may have restarted with another one.
-        int? announced = IsRecent(heard.HeardAt, now) ? heard.Announcement?.CodeVersion : null;
         return new(
-            member with { CodeVersion = member.CodeVersion ?? announced },
+            member,
             reported is { IsAlive: true } || IsRecent(heard.HeardAt, now),
             reported is null ? heard.HeardAt : MonoTime.Max(reported.At, heard.HeardAt));
     }

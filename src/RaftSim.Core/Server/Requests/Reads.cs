@@ -25,7 +25,7 @@ internal sealed class Reads(ThisServer self, IdGenerator identities, MemberDirec
         {
             requests.MarkInProgress(pending, PendingStage.Reading);
             _reads.Add(number, pending);
-            if (pending is { Request: ReadIndexRequest or QueryRequest { PrefersReadIndex: true }, ForwardedBy: { } follower })
+            if (pending is { Request: ReadIndexRequest, ForwardedBy: { } follower })
             {
                 // The follower's queries wait until it learns that the index is committed.
                 self.BuiltIn?.AnnounceCommit(follower.Id);
@@ -91,8 +91,7 @@ internal sealed class Reads(ThisServer self, IdGenerator identities, MemberDirec
         _awaitingApply.Clear();
     }
 
-    private static bool ReadsState(ServerRequest request) =>
-        request is not (ReadIndexRequest or QueryRequest { PrefersReadIndex: true } or GetRaftConfigurationRequest);
+    private static bool ReadsState(ServerRequest request) => request is not (ReadIndexRequest or GetRaftConfigurationRequest);
 
     // As with a heartbeat response, neither a server with a new disk nor a clone may stand in for the configured server.
     private bool IsFromEffectiveAddress(in ForwardOrigin by) =>

@@ -128,7 +128,7 @@ public sealed class Section10_2Tests
         server.Step(SingleServer.Append(from: 2, term: 3, index: 2, logTerm: 2, commit: 2, terms: [3]));
         server.Flush();
         server.TickToDeadline();
-        server.Step(SingleServer.PreVoteReply(2, 4));
+        server.Step(SingleServer.PreVoteReply(server, 2, 4));
         server.Flush();
         server.Step(SingleServer.VoteReply(2, 4));
         server.Flush();
@@ -178,7 +178,7 @@ public sealed class Section10_2Tests
     {
         TestServer server = SingleServer.Follower(configure: configure);
         server.TickToDeadline();
-        server.Step(SingleServer.PreVoteReply(2, 2));
+        server.Step(SingleServer.PreVoteReply(server, 2, 2));
         server.Flush();
         server.Step(SingleServer.VoteReply(2, 2));
         server.Flush();

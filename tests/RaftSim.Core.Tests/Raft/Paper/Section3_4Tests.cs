@@ -67,7 +67,7 @@ public sealed class Section3_4Tests
     public void A_candidate_asks_all_other_voters_in_a_new_term()
     {
         TestServer server = SingleServer.PreCandidate(voters: 3, terms: [1, 3], term: 3);
-        server.Step(SingleServer.PreVoteReply(2, 4));
+        server.Step(SingleServer.PreVoteReply(server, 2, 4));
         server.Flush();
 
         RaftStatus status = server.Status;
@@ -83,7 +83,7 @@ public sealed class Section3_4Tests
     public void A_candidate_asks_only_when_its_own_vote_is_durable()
     {
         TestServer server = SingleServer.PreCandidate();
-        server.Step(SingleServer.PreVoteReply(2, 2));
+        server.Step(SingleServer.PreVoteReply(server, 2, 2));
 
         Assert.Empty(server.TakeSent());
         Assert.Equal(1, server.WritesUnderWay);
@@ -134,7 +134,7 @@ public sealed class Section3_4Tests
     {
         TestServer server = SingleServer.Candidate();
         server.TickToDeadline();
-        server.Step(SingleServer.PreVoteReply(2, 3));
+        server.Step(SingleServer.PreVoteReply(server, 2, 3));
         server.Flush();
         Assert.Equal(3UL, server.Status.Term.Value);
 
@@ -234,7 +234,7 @@ public sealed class Section3_4Tests
         server.TickToDeadline();
 
         AssertEach(server.TakeSent(), m => Assert.Equal((RaftMessageKind.PreVote, 3UL), (m.Kind, m.Term.Value)));
-        server.Step(SingleServer.PreVoteReply(3, 3));
+        server.Step(SingleServer.PreVoteReply(server, 3, 3));
         Assert.Equal((RaftRole.Candidate, 3UL), (server.Status.Role, server.Status.Term.Value));
     }
 

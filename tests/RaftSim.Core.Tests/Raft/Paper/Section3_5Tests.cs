@@ -262,7 +262,7 @@ public sealed class Section3_5Tests
         server.Step(SingleServer.Rejection(2, 2, 1, 1, 1));
         server.Step(SingleServer.AppendReply(2, 2, 1));
         server.Step(SingleServer.AppendReply(9, 2, 2));
-        server.Step(SingleServer.PreVoteReply(2, 3));
+        server.Step(SingleServer.PreVoteReply(server, 2, 3));
         server.Step(SingleServer.VoteReply(2, 2));
 
         Assert.Equal(

@@ -94,7 +94,7 @@ public sealed class Section6_4_1PromiseTests
         server.TakeSent();
 
         // This answers a request from long ago.
-        server.Step(SingleServer.PreVoteReply(3, 5, reject: true));
+        server.Step(SingleServer.PreVoteReply(server, 3, 5, reject: true));
         Assert.Equal((true, 5UL), (server.Status.Leader.IsNone, server.Status.Term.Value));
 
         server.PassTo(heard + _almost);
@@ -118,7 +118,7 @@ public sealed class Section6_4_1PromiseTests
         server.Step(SingleServer.Append(from: 2, term: 1, index: 1, logTerm: 1) with { Kind = kind });
         server.Flush();
         server.TakeSent();
-        server.Step(SingleServer.PreVoteReply(3, 5, reject: true));
+        server.Step(SingleServer.PreVoteReply(server, 3, 5, reject: true));
 
         server.PassTo(server.Now + _almost);
         Assert.Empty(AskedBy(server, 3, term: 6));
@@ -135,7 +135,7 @@ public sealed class Section6_4_1PromiseTests
         cluster.Elect(1);
         cluster.Run(TestCluster.HeartbeatInterval);
         TestServer nonVoter = cluster[3];
-        nonVoter.Step(SingleServer.PreVoteReply(2, 9, reject: true) with { To = nonVoter.Id });
+        nonVoter.Step(SingleServer.PreVoteReply(nonVoter, 2, 9, reject: true) with { To = nonVoter.Id });
         nonVoter.Flush();
         nonVoter.TakeSent();
 

@@ -36,7 +36,7 @@ public sealed class Section9_6Tests
 
         server.TickToDeadline();
         Assert.Equal(RaftRole.PreCandidate, server.Status.Role);
-        server.Step(SingleServer.PreVoteReply(2, 5) with { Round = request.Round });
+        server.Step(SingleServer.PreVoteReply(server, 2, 5) with { Round = request.Round });
         Assert.Equal(expected, server.Status.Role);
     }
 
@@ -159,12 +159,12 @@ public sealed class Section9_6Tests
     public void A_majority_of_pre_votes_starts_the_election()
     {
         TestServer server = SingleServer.PreCandidate(voters: 5);
-        server.Step(SingleServer.PreVoteReply(2, 2));
-        server.Step(SingleServer.PreVoteReply(2, 2));
-        server.Step(SingleServer.PreVoteReply(3, 1, reject: true));
+        server.Step(SingleServer.PreVoteReply(server, 2, 2));
+        server.Step(SingleServer.PreVoteReply(server, 2, 2));
+        server.Step(SingleServer.PreVoteReply(server, 3, 1, reject: true));
         Assert.Equal(RaftRole.PreCandidate, server.Status.Role);
 
-        server.Step(SingleServer.PreVoteReply(4, 2));
+        server.Step(SingleServer.PreVoteReply(server, 4, 2));
         Assert.Equal((RaftRole.Candidate, 2UL), (server.Status.Role, server.Status.Term.Value));
     }
 

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Text;
 using RaftSim.Runtime;
-using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
@@ -23,21 +22,6 @@ public sealed class QueryRoutingTests
                 Assert.Equal($"{server.Name} {++count}", await AskAsync(server));
             }
         }
-    }
-
-    // A follower of 0.12.0 forwards such a query until it knows the release of its leader.
-    [Fact]
-    public async Task A_forwarded_query_that_prefers_a_read_index_gets_one()
-    {
-        LoopbackHub hub = new();
-        await using LocalCluster cluster = await TestBed.StartAsync(
-            stateMachine: name => NameMachine(name), configure: options => TestBed.Connect(options, hub, static message =>
-                message.Body is ForwardedRequest { Request: ReadIndexRequest } forwarded
-                    ? ServerMessage.Of(forwarded with { Request = new QueryRequest(default) { PrefersReadIndex = true } })
-                    : message));
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        LocalServer follower = cluster.Servers.First(server => server != leader);
-        Assert.Equal($"{follower.Name} 0", await AskAsync(follower));
     }
 
     private static async Task<string> AskAsync(LocalServer server) =>

@@ -1,4 +1,3 @@
-using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -174,23 +173,6 @@ public sealed class ServerHostTests
         ErrorReply error = Assert.IsType<ErrorReply>(reply);
         Assert.Equal((ServerErrorKind.Refused, ReasonCode.CalledFromStateMachine), (error.Kind, error.Reason));
         Assert.Equal("the state machine of s1 must not call its own server", error.Text);
-    }
-
-    // Settings that are all zero are stored, as in Nomad, but the event contains a warning, because the names
-    // were probably misspelt.
-    [Fact]
-    public async Task Settings_that_are_all_zero_raise_a_warning()
-    {
-        await using ServerHost server = await TestBed.StartSingleAsync();
-
-        await server.RequestAsync(new SetAutopilotConfigRequest(AutopilotConfig.Default, null)).DefaultTimeout();
-        await server.RequestAsync(new SetAutopilotConfigRequest(AutopilotConfig.Zero, null)).DefaultTimeout();
-        await server.StopAsync().DefaultTimeout();
-
-        ServerEvent[] events = [.. TestReport.Current.Events.Select(static one => one.Event)
-            .Where(static raised => raised.Kind == ServerEventKind.AutopilotConfigChanged)];
-        Assert.Equal(ReasonCode.EverySettingZero, events[^1].Code.Reason);
-        AssertEach(events.SkipLast(1), raised => Assert.Equal(ReasonCode.None, raised.Code.Reason));
     }
 
     [Fact]

@@ -17,7 +17,7 @@ public sealed class ServerTagsTests
     [InlineData("LeaderPriority=0 PruneDelay=0s", "")]
     [InlineData("RedundancyZone= UpgradeVersion= NonVotingServer=false", "")]
     [InlineData("Meta:ap_zone=a Meta:ap_version=2 Meta:nonvoter=1", "ap_version=2 ap_zone=a nonvoter=1")]
-    [InlineData("Meta:nonvoter=True", "nonvoter=1")]
+    [InlineData("Meta:nonvoter=True", "nonvoter=True")]
     [InlineData("Meta:nonvoter=False", "nonvoter=False")]
     [InlineData("RedundancyZone=a Meta:zone=b Meta:rack=7", "ap_zone=a rack=7 zone=b")]
     public void Settings_are_announced_as_tags(string settings, string tags)

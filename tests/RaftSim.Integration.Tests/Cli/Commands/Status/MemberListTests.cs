@@ -32,20 +32,19 @@ public sealed class MemberListTests
 
     // Followers do not hear from each other.
     [Fact]
-    public async Task A_code_version_that_an_older_leader_does_not_pass_on_is_unknown()
+    public async Task A_code_version_that_the_roster_lacks_is_unknown()
     {
         LoopbackHub hub = new();
         await using LocalCluster cluster = await TestBed.StartAsync(
-            stateMachine: _ => new VersionedMachine(7), configure: options => TestBed.Connect(options, hub, AsOlderLeader));
-        (LocalServer leader, LocalServer[] followers) = await cluster.StabilizeAsync();
+            stateMachine: _ => new VersionedMachine(7), configure: options => TestBed.Connect(options, hub, WithoutVersions));
+        (_, LocalServer[] followers) = await cluster.StabilizeAsync();
         await using WebApplication api = await TestWeb.ServeAsync(followers[0]);
 
         await AwaitOutputAsync(api, "server members", $@"\n{followers[1].Name}\..* unknown\n");
-        await AwaitOutputAsync(api, "server members", $@"\n{leader.Name}\..* 7\n");
         await AwaitOutputAsync(api, "status", $@"\n{followers[1].Name} .* unknown\n");
         await AwaitOutputAsync(api, "status -json", $"\"Name\":\"{followers[1].Name}\"[^}}]*\"CodeVersion\":null,");
 
-        static ServerMessage AsOlderLeader(ServerMessage message) => message.Body is StatsRequest { Roster: { } roster } sent
+        static ServerMessage WithoutVersions(ServerMessage message) => message.Body is StatsRequest { Roster: { } roster } sent
             ? ServerMessage.Of(sent with
             {
                 Roster = roster with { Members = [.. roster.Members.Select(static one => one with { CodeVersion = null })] },
