@@ -9,11 +9,8 @@ namespace RaftSim.DotNext;
 /// </summary>
 internal sealed record PeerHeartbeat
 {
-    /// <summary>
-    /// The level of this release, and the lowest at which a server campaigns only with a list in its own log. Servers of 0.12.0
-    /// use non-voters and fast transfers only with peers that send it.
-    /// </summary>
-    public const ulong LoggedListLevel = 2;
+    // Release 0.13.0 relays a member list that is ahead of its log only to a peer that has sent this level.
+    private const ulong ProtocolLevel = 2;
 
     /// <summary>The sender's term if it is the leader; otherwise 0.</summary>
     public Term LeaderTerm { get; init; }
@@ -21,14 +18,11 @@ internal sealed record PeerHeartbeat
     /// <summary>The term that the sender has won, until it commits an entry and becomes leader; otherwise 0.</summary>
     public Term ElectedTerm { get; init; }
 
-    /// <summary>The entry with the sender's configuration. Leaders of the first release send none.</summary>
+    /// <summary>The entry with the sender's configuration, if it has one to send.</summary>
     public LogEntry? Configuration { get; init; }
 
     /// <summary>The member list of a leaderless sender. Sent only together with a configuration.</summary>
     public MemberAdvertisement? Members { get; init; }
-
-    /// <summary>The sender's protocol level.</summary>
-    public ulong ProtocolLevel { get; init; }
 
     /// <summary>The send time on the sender's clock, which the response echoes.</summary>
     public MonoTime SentAt { get; init; }
@@ -42,12 +36,11 @@ internal sealed record PeerHeartbeat
         Members = message.Entries.Span is [_, { } members]
             ? new(members.Payload, (long)message.Commit.Value, (long)members.Term.Value)
             : null,
-        ProtocolLevel = message.Round,
         SentAt = new((long)message.Hint.Value),
     };
 
-    /// <summary>Returns the response to a heartbeat, with the responder's protocol level, term and state of its disk.</summary>
-    public static RaftMessage ResponseTo(in RaftMessage heartbeat, ulong level, Term term, bool isDiskStalled = false) => new()
+    /// <summary>Returns the response to a heartbeat, with the responder's term and the state of its disk.</summary>
+    public static RaftMessage ResponseTo(in RaftMessage heartbeat, Term term, bool isDiskStalled = false) => new()
     {
         Kind = RaftMessageKind.HeartbeatReply,
         From = heartbeat.To,
@@ -55,16 +48,13 @@ internal sealed record PeerHeartbeat
         Disk = heartbeat.Disk,
         Term = heartbeat.Term,
         LogTerm = term,
-        Round = level,
+        Round = ProtocolLevel,
         Reject = isDiskStalled,
         Hint = heartbeat.Hint,
     };
 
-    /// <summary>
-    /// Decodes a response: the responder's protocol level, and the echoed send time, which earlier releases omit.
-    /// </summary>
-    public static (ulong Level, MonoTime? SentAt) ReadResponse(in RaftMessage response) =>
-        (response.Round, response.Hint == LogIndex.Zero ? null : new MonoTime((long)response.Hint.Value));
+    /// <summary>Returns the send time that a response echoes.</summary>
+    public static MonoTime SentAtOf(in RaftMessage response) => new((long)response.Hint.Value);
 
     /// <summary>Returns whether the responder's disk is stalled.</summary>
     public static bool IsDiskStalled(in RaftMessage response) => response.Reject;

@@ -14,8 +14,6 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
     private const int RoundTripsPerTimeout = 3;
     private const int LeaderlessTimeouts = 5;
 
-    private readonly Dictionary<DiskId, ulong> _levels = [];
-
     // The minimum round-trip time to each server in the current leaderless period, and the start of that period.
     private readonly Dictionary<DiskId, Duration> _roundTrips = [];
     private MonoTime? _leaderlessSince;
@@ -30,13 +28,9 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
     /// <summary>The last server to report that it won an election but has not yet committed an entry.</summary>
     public ServerId LeaderElect { get; private set; }
 
-    /// <summary>Returns a server's protocol level; 0 until it has been heard from.</summary>
-    public ulong LevelOf(DiskId disk) => _levels.GetValueOrDefault(disk);
-
     /// <summary>Records a heartbeat.</summary>
     public void RecordHeartbeat(in RaftMessage message, PeerHeartbeat heartbeat, Term localTerm, MonoTime now)
     {
-        _levels[message.Disk] = heartbeat.ProtocolLevel;
         bool isStale = heartbeat.LeaderTerm < LeaderHeartbeat?.Term;
         if (heartbeat.LeaderTerm != Term.Zero && !isStale)
         {
@@ -52,24 +46,14 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
     /// <summary>Records a response.</summary>
     public void RecordResponse(in RaftMessage message, MonoTime now)
     {
-        (ulong level, MonoTime? sentAt) = PeerHeartbeat.ReadResponse(message);
-        _levels[message.Disk] = level;
+        MonoTime sentAt = PeerHeartbeat.SentAtOf(message);
         if (sentAt >= _leaderlessSince && sentAt <= now)
         {
-            Duration roundTrip = Stalls.Elapsed(sentAt.Value, now);
+            Duration roundTrip = Stalls.Elapsed(sentAt, now);
             if (!_roundTrips.TryGetValue(message.Disk, out Duration shortest) || roundTrip < shortest)
             {
                 _roundTrips[message.Disk] = roundTrip;
             }
-        }
-    }
-
-    /// <summary>Evicts the protocol levels of servers that are no longer configured.</summary>
-    public void OnConfigurationChanged(NamedConfiguration configuration)
-    {
-        foreach (DiskId disk in _levels.Keys.Where(disk => configuration.NameOf(disk) is null).ToArray())
-        {
-            _levels.Remove(disk);
         }
     }
 

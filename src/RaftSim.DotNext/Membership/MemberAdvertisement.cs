@@ -22,13 +22,13 @@ namespace RaftSim.DotNext;
 /// <param name="Version">
 /// The index of its entry; <see cref="MemberStore.Provisional"/> unless that is known to be committed.
 /// </param>
-/// <param name="LastTerm">The term of the sender's last entry. Earlier releases send 0.</param>
+/// <param name="LastTerm">The term of the sender's last entry.</param>
 internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Version, long LastTerm)
 {
     /// <summary>
     /// Returns what a node advertises; <see langword="null"/> until the log has replaced its initial member list.
     /// </summary>
-    public static MemberAdvertisement? Of(DotNextNode node, ulong recipientLevel)
+    public static MemberAdvertisement? Of(DotNextNode node)
     {
         (MemberList list, long version) = node.Members.Current;
         if (version <= MemberStore.Initial)
@@ -39,10 +39,7 @@ internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Versi
         // Only an offline recovery stores a list that no leader has committed. A snapshot can bring it to other survivors.
         NodeLog log = node.Log;
         bool mayBeRecovered = log.Membership.At(version) is { IsRecovered: true } || SpansRecovery(log.LastTerm, node.Term);
-
-        // A server that lags may still address a removed one, which in an earlier release would campaign under a reused name.
-        bool mayRelay = !mayBeRecovered && recipientLevel >= PeerHeartbeat.LoggedListLevel;
-        bool sendsVersion = version <= log.LastCommittedEntryIndex || mayRelay;
+        bool sendsVersion = version <= log.LastCommittedEntryIndex || !mayBeRecovered;
         return new(list.Bytes, sendsVersion ? version : MemberStore.Provisional, log.LastTerm);
     }
 

@@ -45,7 +45,7 @@ internal sealed class NamedConfiguration
 
     /// <summary>
     /// Whether the leader that wrote it knew that all servers support non-voters. Leaders now always set it, because
-    /// <see cref="LoggedMembership.ProvenCommit"/> and leaders of 0.12.0 read it.
+    /// <see cref="LoggedMembership.ProvenCommit"/> reads it.
     /// </summary>
     public bool SupportsNonVoters { get; }
 

@@ -169,7 +169,7 @@ public sealed class LeadershipTransferTests
         RaftMessage heartbeat = cluster.Leader.Sent[^1] with { Disk = EngineHost.DiskOf(2) };
 
         cluster.Leader.Engine.Receive(
-            PeerHeartbeat.ResponseTo(heartbeat, PeerHeartbeat.LoggedListLevel, heartbeat.Term, isDiskStalled: true), cluster.Now);
+            PeerHeartbeat.ResponseTo(heartbeat, heartbeat.Term, isDiskStalled: true), cluster.Now);
 
         Assert.Equal(ProposeResult.NoSuccessor, Transfer(cluster, null).Result);
     }

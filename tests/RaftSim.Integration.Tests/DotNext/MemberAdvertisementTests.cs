@@ -1,4 +1,5 @@
 using RaftSim.DotNext;
+using RaftSim.Raft;
 using static RaftSim.Integration.Tests.DotNext.EngineHost;
 
 namespace RaftSim.Integration.Tests.DotNext;
@@ -19,7 +20,7 @@ public sealed class MemberAdvertisementTests
     {
         await using EngineHost host = await OpenAsync(stored);
 
-        MemberAdvertisement? sent = MemberAdvertisement.Of(host.Node, PeerHeartbeat.LoggedListLevel);
+        MemberAdvertisement? sent = MemberAdvertisement.Of(host.Node);
 
         Assert.Equal((advertised, advertised is null ? null : OldTerm), (sent?.Version, sent?.LastTerm));
     }
@@ -38,7 +39,7 @@ public sealed class MemberAdvertisementTests
 
         host.Node.Members.Save(MembersOf(1, 2), Commit + 2);
 
-        Assert.Equal(MemberStore.Provisional, MemberAdvertisement.Of(host.Node, PeerHeartbeat.LoggedListLevel)?.Version);
+        Assert.Equal(MemberStore.Provisional, MemberAdvertisement.Of(host.Node)?.Version);
         Assert.Equal(hasEntry, host.Node.MayCampaignAs(NameOf(1)));
     }
 
@@ -150,20 +151,26 @@ public sealed class MemberAdvertisementTests
         Assert.Equal(version, cluster[3].Node.Members.Version);
     }
 
-    [Theory]
-    [InlineData(PeerHeartbeat.LoggedListLevel, true)]
-    [InlineData(PeerHeartbeat.LoggedListLevel - 1, false)]
-    public async Task A_list_ahead_of_the_log_is_not_relayed_to_an_earlier_release(ulong level, bool isRelayed)
+    [Fact]
+    public async Task A_list_ahead_of_the_log_is_relayed()
     {
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
-        SteppedServer recipient = await cluster.AddNonVoterAsync(level);
+        SteppedServer recipient = await cluster.AddNonVoterAsync();
         await cluster.DeposeAsync();
 
         cluster.Leader.Node.Members.Save(MembersOf(1, 2), 99);
         cluster.Step();
 
         Assert.Equal(99, cluster[2].Node.Members.Version);
-        Assert.Equal(isRelayed, recipient.Node.Members.Version == 99);
+        Assert.Equal(99, recipient.Node.Members.Version);
+    }
+
+    [Fact]
+    public void Heartbeats_and_responses_have_the_level_that_release_0_13_0_needs_to_relay_a_list()
+    {
+        RaftMessage heartbeat = new PeerHeartbeat().ToMessage(IdOf(1), IdOf(2));
+
+        Assert.Equal((2UL, 2UL), (heartbeat.Round, PeerHeartbeat.ResponseTo(heartbeat, Term.Zero).Round));
     }
 
     [Fact]

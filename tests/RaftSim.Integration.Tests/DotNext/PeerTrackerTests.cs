@@ -58,7 +58,7 @@ public sealed class PeerTrackerTests
 
             // A single late response says nothing about the network.
             Duration roundTrip = Duration.Milliseconds(second == 2 ? 950 : milliseconds);
-            _peers.RecordResponse(PeerHeartbeat.ResponseTo(heartbeat, PeerHeartbeat.LoggedListLevel, Term.Zero), now + roundTrip);
+            _peers.RecordResponse(PeerHeartbeat.ResponseTo(heartbeat, Term.Zero), now + roundTrip);
         }
 
         Assert.Equal(expected, string.Concat(_logger.Lines));
@@ -74,7 +74,7 @@ public sealed class PeerTrackerTests
 
         _peers.Stalls.BeginIteration(poolWaitsSince: sentAt, now);
         _peers.Stalls.ExpectIteration(MonoTime.Never);
-        _peers.RecordResponse(PeerHeartbeat.ResponseTo(heartbeat, PeerHeartbeat.LoggedListLevel, Term.Zero), now);
+        _peers.RecordResponse(PeerHeartbeat.ResponseTo(heartbeat, Term.Zero), now);
         _peers.WarnIfTooSlow(hasLeader: false, now + Duration.Seconds(10));
 
         Assert.Empty(_logger.Lines);

@@ -48,18 +48,18 @@ internal sealed class SteppedCluster(Func<ServerOptions, ServerOptions>? configu
     }
 
     /// <summary>Creates a server with an empty data directory, and proposes to add it.</summary>
-    public ProposeOutcome ProposeNonVoter(ulong protocolLevel = PeerHeartbeat.LoggedListLevel)
+    public ProposeOutcome ProposeNonVoter()
     {
-        SteppedServer added = Create(static host => host.StartAt(0), protocolLevel);
+        SteppedServer added = Create(static host => host.StartAt(0));
         return Leader.Engine.ChangeConfiguration(
             new(ConfigurationChangeKind.AddNonVoter, added.Id, added.Host.Options.Address, EngineHost.DiskOf(added.Host.Number)),
             Now);
     }
 
     /// <summary>Adds a server, and waits until it has the log.</summary>
-    public async Task<SteppedServer> AddNonVoterAsync(ulong protocolLevel = PeerHeartbeat.LoggedListLevel)
+    public async Task<SteppedServer> AddNonVoterAsync()
     {
-        await CommitAsync(ProposeNonVoter(protocolLevel));
+        await CommitAsync(ProposeNonVoter());
         await SettleAsync();
         return _servers[^1];
     }
@@ -193,12 +193,12 @@ internal sealed class SteppedCluster(Func<ServerOptions, ServerOptions>? configu
         }
     }
 
-    private SteppedServer Create(Func<EngineHost, ConsensusStart> stored, ulong protocolLevel = PeerHeartbeat.LoggedListLevel)
+    private SteppedServer Create(Func<EngineHost, ConsensusStart> stored)
     {
         EngineHost host = new(_servers.Count + 1, configure, _hub);
         EngineServices services = host.Services with { Clock = () => Now, Loggers = new LoggerFactory([Logger.AsProvider()]) };
         TestReport.Current.Add(host.Describe);
-        _servers.Add(new(host, stored(host) with { Now = Now }, services, protocolLevel));
+        _servers.Add(new(host, stored(host) with { Now = Now }, services));
         return _servers[^1];
     }
 }

@@ -8,10 +8,10 @@ namespace RaftSim.Integration.Tests.DotNext;
 /// <summary>The engine of one server in a <see cref="SteppedCluster"/>, with a minimal server loop.</summary>
 internal sealed class SteppedServer
 {
-    public SteppedServer(EngineHost host, ConsensusStart start, EngineServices services, ulong protocolLevel)
+    public SteppedServer(EngineHost host, ConsensusStart start, EngineServices services)
     {
         Host = host;
-        DotNextEngine engine = new() { NodeOpened = Instrument, ProtocolLevel = protocolLevel };
+        DotNextEngine engine = new() { NodeOpened = Instrument };
         Engine = new(start, services, engine);
     }
 
