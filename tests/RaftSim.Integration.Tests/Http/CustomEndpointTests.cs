@@ -79,6 +79,31 @@ public sealed class CustomEndpointTests
         }
     }
 
+    [Theory]
+    [InlineData(false, "true")]
+    [InlineData(true, "false")]
+    public async Task A_handler_learns_whether_a_command_was_refused(bool isRefused, string isApplied)
+    {
+        ServerReply reply = isRefused ? CommandGate.Refusal("it is invalid") : new CommandReply(new(1), default);
+        StubOperator server = new((_, _) => Task.FromResult(reply));
+        await using WebApplication app = OperatorWebHost.Create(server, "127.0.0.1:0", builder =>
+        {
+            builder.WebHost.UseTestServer();
+            ApiServer.StopClock(builder);
+        });
+        app.MapApiPaths([("/own", TryAsync)], server);
+        await app.StartAsync();
+        using HttpClient client = app.GetTestClient();
+
+        Assert.Equal(isApplied, await client.GetStringAsync("/own"));
+
+        static async Task<IResult> TryAsync(ApiCall call)
+        {
+            await call.AuthorizeAsync(static _ => true);
+            return call.Json(await call.TryApplyAsync(default) is not null);
+        }
+    }
+
     private static async Task<IResult> RespondAsync(ApiCall call)
     {
         if (call.Name is "unauthorized")

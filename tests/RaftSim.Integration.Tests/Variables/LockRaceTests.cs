@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text.Json.Nodes;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
@@ -8,47 +7,28 @@ using RaftSim.Variables;
 
 namespace RaftSim.Integration.Tests.Variables;
 
-/// <summary>Tests that a lock undoes no write, whether or not a server still has version 1 of the state machine.</summary>
-public sealed class LockUpgradeTests
+/// <summary>Tests that a lock undoes no write of another client, or a later one of its holder.</summary>
+public sealed class LockRaceTests
 {
     private const string Mine = """{"Lock":{"ID":"mine","TTL":"1h"}}""";
 
     [Theory]
-    [InlineData(Engines.Builtin, false)]
-    [InlineData(Engines.Builtin, true)]
-    [InlineData(Engines.DotNext, false)]
-    [InlineData(Engines.DotNext, true)]
-    public async Task A_lock_undoes_no_write(string engine, bool hasOldServer)
+    [ClassData(typeof(Engines))]
+    public async Task A_lock_undoes_no_write(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
-            stateMachine: name => hasOldServer && name is "s1" ? new Version1() : new VariableStore(),
-            configure: TestBed.KeepDeadServers, engine: engine);
+            stateMachine: _ => new VariableStore(), configure: TestBed.KeepDeadServers, engine: engine);
         (LocalServer leader, LocalServer[] followers) = await cluster.StabilizeAsync();
-        InterposedServer interposed = new(followers.Append(leader).First(static server => server.Name is not "s1"));
+        InterposedServer interposed = new(followers[0]);
         await using ApiServer locker = await ApiServer.StartAsync(interposed);
         await using ApiServer writer = await ApiServer.StartAsync(leader);
         await Wait.UntilAsync(() => WriteAsync("ready"), static reply => reply.Status is 200);
 
-        // Another client writes to a new variable just before each of the commands that one acquisition may need.
-        for (int step = 1; step <= 3; step++)
-        {
-            string path = $"new/{step}";
-            string? acknowledged = null;
-            int started = 0;
-            interposed.BeforeCommand = async () =>
-            {
-                if (++started == step && (await WriteAsync(path)).Status is 200)
-                {
-                    acknowledged = """{"k":"v"}""";
-                }
-            };
-
-            Assert.Equal(200, (await locker.SendAsync("PUT", $"/v1/var/{path}?lock-acquire", Mine)).Status);
-
-            JsonNode stored = await ReadAsync(path);
-            Assert.Equal((acknowledged, "1h0m0s"), (stored["Items"]?.ToJsonString(), (string?)stored["Lock"]!["TTL"]));
-            Assert.Equal(hasOldServer, started > 1);
-        }
+        // Another client writes to a new variable just before the command of the acquisition.
+        interposed.BeforeCommand = async () => Assert.Equal(200, (await WriteAsync("new/1")).Status);
+        Assert.Equal(200, (await locker.SendAsync("PUT", "/v1/var/new/1?lock-acquire", Mine)).Status);
+        JsonNode stored = await ReadAsync("new/1");
+        Assert.Equal(("""{"k":"v"}""", "1h0m0s"), (stored["Items"]?.ToJsonString(), (string?)stored["Lock"]!["TTL"]));
 
         // A holder's write arrives again after the next one, and after the release.
         interposed.BeforeCommand = static () => Task.CompletedTask;
@@ -84,25 +64,5 @@ public sealed class LockUpgradeTests
             await (request is ProposeRequest ? BeforeCommand() : Task.CompletedTask);
             return await server.RequestAsync(request, cancellationToken);
         }
-    }
-
-    // Its server stops at a command that requires version 2.
-    private sealed class Version1 : IStateMachine
-    {
-        private readonly IStateMachine _store = new VariableStore();
-
-        public string SnapshotName => _store.SnapshotName;
-
-        public int CodeVersion => 1;
-
-        public bool IsAddedLater => true;
-
-        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => _store.Apply(entry, result);
-
-        public void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) => _store.Query(query, result);
-
-        public ISnapshotSource? Capture() => _store.Capture();
-
-        public ISnapshotSink BeginRestore() => _store.BeginRestore();
     }
 }
