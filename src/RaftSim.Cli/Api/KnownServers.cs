@@ -6,7 +6,7 @@ namespace RaftSim.Cli.Api;
 
 /// <summary>
 /// Fetches the names, IDs and addresses of a running cluster's servers for a <see cref="ServerSelector"/>. Names are resolved on
-/// the client side, so they also work with Nomad and with older servers.
+/// the client side, so they also work with Nomad.
 /// </summary>
 internal static class KnownServers
 {

@@ -99,7 +99,7 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
             bool hasArchive = archive is null && response.Headers.Contains("Digest");
             if (response.StatusCode != HttpStatusCode.OK || request.Method != method || !(hasArchive || HasFrames(response)))
             {
-                // Nomad and earlier releases send no progress frames: they respond only once the restore is complete.
+                // Nomad sends no progress frames: it responds only once the restore is complete.
                 await response.Content.LoadIntoBufferAsync(EndpointClient.BodyBytesMax, cancellation);
                 byte[] body = await response.Content.ReadAsByteArrayAsync(cancellation);
                 if (server.ToResponse(method, path, response, body) is { Status: not 200 } failure)

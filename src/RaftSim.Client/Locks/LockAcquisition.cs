@@ -146,7 +146,7 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
         if (read.IsDenied && options.Items is null)
         {
             client.Servers.Options.Log?.Invoke(
-                $"warning: the token may not read \"{path}\"; on Nomad, and on RaftSim before 0.4.0, the lock removes its items");
+                $"warning: the token may not read \"{path}\"; on Nomad, the lock removes its items");
         }
     }
 }

@@ -8,7 +8,7 @@ internal sealed record AgentMembers(string ServerName, string ServerRegion, IRea
 {
     public const string Path = "/v1/agent/members";
 
-    /// <summary>Why that server, or one that it refuses, is outside its cluster. Nomad and 0.9.0 give no reasons.</summary>
+    /// <summary>Why that server, or one that it refuses, is outside its cluster. Nomad gives no reasons.</summary>
     public IReadOnlyList<JsonFields> Reasons { get; init; } = [];
 
     /// <summary>The skip that servers wait for, which is usually missing.</summary>

@@ -74,7 +74,7 @@ internal sealed class StatusServerClassifier(ClusterFacts facts)
         };
         server = server with { Health = HealthOf(server, peer.Health, peer.MemberStatus) };
 
-        // Nomad, and releases up to 0.4.0, report a stale last contact for a server that is down.
+        // Nomad reports a stale last contact for a server that is down.
         return server.IsDown ? server with { LastContact = null } : server;
     }
 

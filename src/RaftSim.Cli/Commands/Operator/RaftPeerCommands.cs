@@ -104,7 +104,7 @@ internal static class RaftPeerCommands
 
         if (server is not null)
         {
-            // Older servers refuse an id that is not a UUID.
+            // Nomad refuses an id that is not a UUID.
             (idKind, value) = IsUuid(server.Id) ? ("id", server.Id) : ("address", server.Address);
         }
 

@@ -115,8 +115,7 @@ internal static class SafeToStopCommand
     {
         { Status: 500 } => response.Body,
         { IsTransient: true } => response.ErrorMessage,
-        { Status: 404 } =>
-            throw new UsageException($"{client.Address} does not have this check: ask a RaftSim server of 0.12.0 or later"),
+        { Status: 404 } => throw new UsageException($"{client.Address} does not have this check: ask a RaftSim server"),
         _ => throw new UsageException(response.Status is 400 ? response.Body : response.ErrorMessage),
     };
 

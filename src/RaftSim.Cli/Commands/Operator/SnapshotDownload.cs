@@ -49,7 +49,7 @@ internal sealed class SnapshotDownload(FileStream file, string address, Terminal
         return failure;
     }
 
-    // Nomad and earlier releases send a complete archive.
+    // Nomad sends a complete archive.
     private async Task CopyAsync(HttpResponseMessage response, Stream body, CancellationToken cancellation)
     {
         long? length = response.Content.Headers.ContentLength;

@@ -91,7 +91,7 @@ internal static class JoinAndLeaveCommands
         ServerSelector choice = new(node, members);
         if (!choice.IsUnknown)
         {
-            // Nomad and older servers know only the member name.
+            // Nomad knows only the member name.
             ServerLabel server = choice.Require(errorPrefix);
             node = new ServerSelector(server.Node, members).Server == server ? server.Node : server.Id;
         }

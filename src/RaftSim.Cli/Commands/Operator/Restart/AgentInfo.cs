@@ -36,7 +36,7 @@ internal sealed record AgentInfo(
                 : throw new FormatException("it has no applied_index"),
             config["RaftSim"][nameof(StartTime)] is { Exists: true } start
                 ? start.Text
-                : throw new FormatException($"it has no StartTime. {ServerApi.OldReleaseAdvice}"),
+                : throw new FormatException("it has no StartTime"),
             config["RaftSim"]["AutopilotStateInterval"].Duration ?? TimeSpan.FromSeconds(2))
         {
             Priority = ServerTraits.ParsePriority(member.Tag(ServerTraits.PriorityTag)) ?? 0,

@@ -12,10 +12,6 @@ namespace RaftSim.Cli.Commands.Restart;
 /// <param name="plaintext">A fallback client without TLS, if the server may not have TLS yet.</param>
 internal sealed class ServerApi(OperatorClient client, EndpointClient? plaintext)
 {
-    /// <summary>The way out for a server that lacks something which a rolling restart needs.</summary>
-    public const string OldReleaseAdvice = "If it runs an old release, first upgrade the cluster to 0.12.0 with the raftsim of "
-        + "0.12.0, or stop all servers and upgrade them together";
-
     // Longer than the server's own timeouts: it reports "no leader" after 4.5 s, and times out a change after 10 s.
     private static readonly TimeSpan _readTimeout = TimeSpan.FromSeconds(6);
     private static readonly TimeSpan _writeTimeout = TimeSpan.FromSeconds(12);
@@ -51,7 +47,7 @@ internal sealed class ServerApi(OperatorClient client, EndpointClient? plaintext
     {
         ApiResponse response = await SendAsync(HttpMethod.Get, SafeToStopEndpoint.PathFor(id), cancellation);
         return SafeToStopEndpoint.Read(response) ?? throw (response is { Status: 404, IsForeign: false }
-            ? new UsageException($"{Address} has no safe-to-stop check. {OldReleaseAdvice}")
+            ? new UsageException($"{Address} has no safe-to-stop check")
             : ToException(response));
     }
 

@@ -51,14 +51,14 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
     [Theory]
     [InlineData(false, true, "it has no StartTime")]
     [InlineData(true, false, "has no safe-to-stop check")]
-    public async Task A_release_that_lacks_a_check_is_not_restarted(bool hasStartTime, bool hasStopCheck, string reason)
+    public async Task A_server_that_lacks_a_check_is_not_restarted(bool hasStartTime, bool hasStopCheck, string reason)
     {
         _cluster.Servers[0].HasStartTime = hasStartTime;
         _cluster.Servers[0].HasStopCheck = hasStopCheck;
 
         string line = await RunAsync(1, "");
 
-        Assert.Contains($"{reason}. If it runs an old release, first upgrade the cluster to", line, StringComparison.Ordinal);
+        Assert.Contains(reason, line, StringComparison.Ordinal);
         Assert.Empty(Steps);
     }
 
