@@ -193,20 +193,13 @@ internal sealed class RestoreProposer(
         && self.Raft.Configuration.Servers.ToArray().Any(
             server => server.Id != self.Id && members.Find(server)?.StatsTerm != self.Raft.Term);
 
-    // Returns whether the commit may be proposed. Otherwise refuses the request, or leaves it waiting.
+    // Returns whether the commit may be proposed. Otherwise refuses the request.
     private bool TryRaiseIndexes(PendingRequest pending, SnapshotManifest saved, ref RestoreStep commit, MonoTime now)
     {
         WallTime time = self.WallTimeAt(now);
         if (ClientIndexes.CheckDate(time.ToDateTimeOffset(), $"the leader {self.Options.Name}") is { } wrongDate)
         {
             clients.Complete(pending, new ErrorReply(ServerErrorKind.Refused, wrongDate));
-            return false;
-        }
-
-        // A member that runs will announce its release. One that is down stops at the commit if it returns with an older one.
-        if (self.Raft.Configuration.Servers.ToArray().Any(
-            server => server.Id != self.Id && members.Find(server) is { Announcement: null } && members.IsAlive(server, now)))
-        {
             return false;
         }
 
