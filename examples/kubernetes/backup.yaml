@@ -1,6 +1,6 @@
 # Saves an archive of the cluster of raftsim.yaml every hour, and keeps the newest 48. Put your registry in place of REGISTRY:
 #   kubectl apply -f backup.yaml
-# Its token comes from create-secrets, and can only save archives. docs/guides/KUBERNETES.md shows how to restore one.
+# Its token comes from create-secrets, and can only save archives. KUBERNETES.md shows how to restore one.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

@@ -9,7 +9,7 @@
 #   kubectl exec raftsim-0 -- raftsim status
 # Run storage init only at the first installation, and never in an init container: pods that have lost their volumes would then
 # form an empty cluster.
-# Clients use https://raftsim:4646, with the CA's certificate and a token. docs/guides/KUBERNETES.md shows how to create a token,
+# Clients use https://raftsim:4646, with the CA's certificate and a token. KUBERNETES.md shows how to create a token,
 # and the steps for a cluster that already runs without TLS.
 apiVersion: v1
 kind: Service
@@ -51,7 +51,7 @@ kind: StatefulSet
 metadata:
   name: raftsim
 spec:
-  # Keep this at the cluster's size. To lower it, follow the steps for shrinking in docs/guides/KUBERNETES.md.
+  # Keep this at the cluster's size. To lower it, follow the steps for shrinking in KUBERNETES.md.
   replicas: 3
   serviceName: raftsim-peers
   # No server is ready without a majority, so none may wait for another.

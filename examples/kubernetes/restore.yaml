@@ -1,4 +1,4 @@
-# An idle pod with the archives of backup.yaml, in which to restore one as docs/guides/KUBERNETES.md shows. It has no token. Put
+# An idle pod with the archives of backup.yaml, in which to restore one as KUBERNETES.md shows. It has no token. Put
 # your registry in place of REGISTRY. Delete the pod afterwards: while it runs, no other node can mount the volume.
 apiVersion: v1
 kind: Pod

@@ -1,4 +1,4 @@
-# An idle pod with the volume of a stopped server, in which to recover a cluster as docs/guides/KUBERNETES.md shows. Put your
+# An idle pod with the volume of a stopped server, in which to recover a cluster as KUBERNETES.md shows. Put your
 # registry in place of REGISTRY. Delete the pod afterwards: while it runs, no other node can mount the volume.
 apiVersion: v1
 kind: Pod

@@ -103,8 +103,9 @@ internal sealed class WebSocketLifecycle(
         {
             throw new ServerFailedException(
                 $"the address {server.Address} of {server.Name} serves plain HTTP, so anyone on the network between the servers "
-                + "could read and change all data. Give every server an address that serves HTTPS, as docs/guides/WEBSOCKETS.md "
-                + "shows. Or, if that network is private, set UseTls to false in AddRaftWebSockets");
+                + "could read and change all data. Give every server an address that serves HTTPS, as "
+                + "src/RaftSim.Http/WEBSOCKETS.md shows. Or, if that network is private, set UseTls to false in "
+                + "AddRaftWebSockets");
         }
     }
 

@@ -218,7 +218,7 @@ internal sealed class SeedRun
         _world.Listeners.OfClones.Raised += ReportEvent;
         return _facade;
 
-        void ReportEvent(int server, in ServerEvent raised) => Backend.Recorder?.OnEvent(raised);
+        void ReportEvent(int _, in ServerEvent raised) => Backend.Recorder?.OnEvent(raised);
     }
 
     /// <summary>The same as <see cref="Run"/> up to the end of the faults. The cluster need not recover.</summary>

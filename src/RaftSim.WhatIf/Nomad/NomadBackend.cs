@@ -9,7 +9,7 @@ namespace RaftSim.WhatIf.Nomad;
 
 /// <summary>
 /// Runs a scenario on a model of a Nomad cluster. It models Nomad's elections, gossip and autopilot, but has no storage,
-/// serialization or checkers. docs/guides/WHAT_IF.md lists its rules, and tests/compat/WhatIf compares it with recordings.
+/// serialization or checkers. src/RaftSim.WhatIf/WHAT_IF.md lists its rules, and tests/compat/WhatIf compares it with recordings.
 /// </summary>
 internal sealed class NomadBackend : SimBackend
 {

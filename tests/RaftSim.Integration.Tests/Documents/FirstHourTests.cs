@@ -199,7 +199,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     [Theory]
     [InlineData("README.md", null)]
     [InlineData(Library, null)]
-    [InlineData("docs/guides/LOCK_SERVICE.md", null)]
+    [InlineData("examples/lock-service/LOCK_SERVICE.md", null)]
     [InlineData("docs/guides/SIMULATION.md", "`CrashEnumeration`")]
     public async Task The_examples_run(string page, string? end)
     {

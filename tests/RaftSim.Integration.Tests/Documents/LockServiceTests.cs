@@ -9,7 +9,7 @@ namespace RaftSim.Integration.Tests.Documents;
 [TestGroup(TestGroup.CpuBound)]
 public sealed class LockServiceTests
 {
-    private const string Page = "docs/guides/LOCK_SERVICE.md";
+    private const string Page = "examples/lock-service/LOCK_SERVICE.md";
     private const string Machine = "Locks";
 
     [Fact]

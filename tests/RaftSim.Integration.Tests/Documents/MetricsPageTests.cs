@@ -25,7 +25,7 @@ public sealed partial class MetricsPageTests
         A malformed `OTEL_…` variable for the endpoint, the headers or a TLS file stops the start with an error. Any other
         malformed value for metrics is ignored with a warning. With `OTEL_SDK_DISABLED=true`, nothing is exported, and the
         other variables are not read. The export uses
-        [the proxy that the environment names](../guides/CLIENT.md#outgoing-proxies).
+        [the proxy that the environment names](../../src/RaftSim.Client/CLIENT.md#outgoing-proxies).
 
         `MetricsPageTests` generates this page. To change the page, change the code. Then run `MetricsTests` and
         `MetricsPageTests`, in that order, with `RAFTSIM_UPDATE_GOLDEN=1`.

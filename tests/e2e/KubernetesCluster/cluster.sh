@@ -4,7 +4,7 @@
 # It only ends a wait that hangs. It is below the hook's own limit, so a pod that the hook never releases fails the test.
 wait_limit=480
 servers=app.kubernetes.io/name=raftsim
-manual=$root/docs/guides/KUBERNETES.md
+manual=$root/examples/kubernetes/KUBERNETES.md
 
 # The manual's commands call this function, too.
 kubectl() { command kubectl --context "$KUBE_CONTEXT" --namespace "$namespace" "$@"; }

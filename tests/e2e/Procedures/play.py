@@ -13,7 +13,7 @@ from pathlib import Path
 PROGRAM, DOCS, ENGINE, NETWORK, PART, SETTINGS = sys.argv[1:]
 assert SETTINGS in ("default", "production"), f"SETTINGS {SETTINGS}: must be default or production"
 IS_PRODUCTION = SETTINGS == "production"
-PAGES = ("OPERATIONS.md", "RECOVERY.md", "KUBERNETES.md", "UPGRADING.md")
+PAGES = ("OPERATIONS.md", "RECOVERY.md", "../../examples/kubernetes/KUBERNETES.md", "UPGRADING.md")
 MANUAL = " ".join(word for page in PAGES for word in Path(DOCS, page).read_text().split())
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not re.match(r"(?i)(nomad|raftsim|otel)_|.*_proxy$", name)}
 NO_DATA = "has no data, and has found no cluster"

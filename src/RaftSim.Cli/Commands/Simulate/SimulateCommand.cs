@@ -106,7 +106,8 @@ public static class SimulateCommand
 
     private static readonly Option<string?> _scenario = new("--scenario")
     {
-        Description = "Runs a scenario file, which defines the world, the events and the expectations (docs/guides/WHAT_IF.md).",
+        Description =
+            "Runs a scenario file, which defines the world, the events and the expectations (src/RaftSim.WhatIf/WHAT_IF.md).",
         HelpName = "FILE",
     };
 

@@ -6,7 +6,7 @@ using RaftSim.WhatIf.Reports;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
-/// <summary>Serializes results as one JSON object. docs/guides/WHAT_IF.md lists the fields.</summary>
+/// <summary>Serializes results as one JSON object. src/RaftSim.WhatIf/WHAT_IF.md lists the fields.</summary>
 internal static class WhatIfJson
 {
     private static readonly JsonSerializerOptions _indented = new() { WriteIndented = true, NewLine = "\n" };

@@ -6,12 +6,12 @@ using RaftSim.WhatIf.Advisor;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
-/// <summary>The argument and the options of <c>raftsim what-if</c>. docs/guides/WHAT_IF.md explains them.</summary>
+/// <summary>The argument and the options of <c>raftsim what-if</c>. src/RaftSim.WhatIf/WHAT_IF.md explains them.</summary>
 internal static class WhatIfOptions
 {
     public static Argument<string?> ScenarioSource { get; } = new("question")
     {
-        Description = "A scenario file, or the name of an example. docs/guides/WHAT_IF.md describes the language.",
+        Description = "A scenario file, or the name of an example. src/RaftSim.WhatIf/WHAT_IF.md describes the language.",
         HelpName = "FILE|NAME",
         Arity = ArgumentArity.ZeroOrOne,
         CompletionSources = { static _ => WhatIfExamples.Names.Select(static name => new CompletionItem(name)) },

@@ -1,6 +1,5 @@
 using RaftSim.Raft;
 using RaftSim.Simulation.Checkers;
-using RaftSim.Simulation.Faults;
 using RaftSim.Storage;
 
 namespace RaftSim.Simulation.States;

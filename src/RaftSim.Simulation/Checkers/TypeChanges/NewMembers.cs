@@ -1,6 +1,5 @@
 using System.Text.Json;
 using RaftSim.Server;
-using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 

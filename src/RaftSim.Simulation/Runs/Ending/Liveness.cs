@@ -393,6 +393,4 @@ internal sealed class Liveness(World world, SkippedChecks skipped, AutopilotMode
     // A server that is locked out gets a new request to join after each reply.
     private bool IsAwaited(SimRequest sent) =>
         !sent.IsOver && sent.Request is not WaitRequest && (HasAllServers || sent.Request is not JoinRequest);
-
-    /// <summary>Describes the Raft status of every server.</summary>
 }

@@ -10,6 +10,7 @@ namespace RaftSim.Simulation.Ending;
 /// servers. Retired servers are first removed from the configuration, as operators would do.
 /// </summary>
 /// <param name="world">The world; its faults must have ended.</param>
+/// <param name="autopilot">Knows how many voters autopilot wants; <see langword="null"/> if nothing has tracked that.</param>
 internal sealed class VoterPolicyCheck(World world, AutopilotModel? autopilot)
 {
     private SimRequest? _removal;

@@ -6,7 +6,7 @@ namespace RaftSim.Simulation;
 
 /// <summary>
 /// A run in text form: the world, the timed events, and the expectations. It is written by hand, or by shrinking a
-/// failed run. docs/guides/WHAT_IF.md describes the language.
+/// failed run. src/RaftSim.WhatIf/WHAT_IF.md describes the language.
 /// </summary>
 public sealed record SimScenario
 {

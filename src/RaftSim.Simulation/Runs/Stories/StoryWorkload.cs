@@ -1,5 +1,4 @@
 using RaftSim.Server;
-using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 
