@@ -8,7 +8,8 @@ namespace RaftSim.Http.Access;
 /// <summary>Lets the web servers of one Raft server see each other's access control, so that no port bypasses it.</summary>
 /// <remarks>
 /// Invariant: a second port requires the application's tokens unless it has its own choice, and gRPC requires a management token
-/// once any web server has rules for paths. That holds for every <see cref="IOperator"/>, also for a user's own.
+/// once any web server has rules for paths. For a user's own <see cref="IOperator"/>, that holds if the application passes it to
+/// its endpoints. Taking it from the services there would create the server and its state machine before the host starts.
 /// </remarks>
 internal sealed class SharedAccess
 {
@@ -24,9 +25,11 @@ internal sealed class SharedAccess
         () => services?.GetService<IOptions<OperatorApiOptions>>()?.Value.Access, LazyThreadSafetyMode.PublicationOnly);
 
     /// <summary>Whether the server's application, or a web server that was given the server, enforces rules for paths.</summary>
-    public bool HasPathRules => _hasPathRules || Application is { HasPathRules: true };
+    public bool HasPathRules =>
+        _hasPathRules || _mappingApplication is { HasPathRules: true } || _registeringApplication.Value is { HasPathRules: true };
 
-    private AccessOptions? Application => _mappingApplication ?? _registeringApplication.Value;
+    private AccessOptions? Application =>
+        _mappingApplication is { Enabled: true } mapping ? mapping : _registeringApplication.Value;
 
     /// <summary>Returns the one instance for a server.</summary>
     public static SharedAccess Of(IOperator server) =>

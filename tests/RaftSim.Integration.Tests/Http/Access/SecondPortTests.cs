@@ -125,6 +125,23 @@ public sealed class SecondPortTests
         Assert.True(await MayQueryAsync(grpc, Manager));
     }
 
+    [Fact]
+    public async Task An_application_without_tokens_hides_neither_the_tokens_nor_the_rules_of_another()
+    {
+        await using WebApplication app = BuildApplication(new SumMachine());
+        IOperator server = app.Services.GetRequiredService<IOperator>();
+        app.MapApiPaths([("/notes/", _ => throw new FormatException())]);
+        await using WebApplication open = WebApplication.CreateSlimBuilder().Build();
+        open.MapOperatorApi(server).AllowAnonymous();
+        await TestBed.StartHostAsync(app);
+        await TestBed.ReplyAsync<CommandReply>(server, SumMachine.Add(1));
+        await using GrpcPort grpc = await GrpcPort.StartAsync(server);
+
+        Assert.False(await MayQueryAsync(grpc, ""));
+        Assert.False(await MayQueryAsync(grpc, GrpcPort.Reader));
+        Assert.True(await MayQueryAsync(grpc, Manager));
+    }
+
     private static WebApplication BuildApplication(IStateMachine? machine)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
