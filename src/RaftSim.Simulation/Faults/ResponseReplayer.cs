@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Faults;
 /// Records the latest responses that were sent to each server. After a leader change some of them are replayed, as if the network
 /// had delayed them.
 /// </summary>
-internal sealed class ResponseReplayer(IReadOnlyWorld world)
+internal sealed class ResponseReplayer(World world)
 {
     private const int RecordedMax = 16;
 

@@ -125,7 +125,7 @@ internal sealed class SeedRun
         Rule.RequireLength(duration, nameof(duration));
         if (Injector is not null)
         {
-            throw new InvalidOperationException("Run can be called only once on a _world");
+            throw new InvalidOperationException("Run can be called only once on a world");
         }
 
         try

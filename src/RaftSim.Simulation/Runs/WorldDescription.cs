@@ -81,7 +81,7 @@ internal sealed class WorldDescription(World world, SeedRun run)
 
     private string DescribeProgram() => IsAdjusted
         ? FormattableString.Invariant($"the same program again, with SimWorld.Swarm({world.Seed}, ...)")
-        : FormattableString.Invariant($"the same program again, with new World({world.Seed}, {world.ServerCount}, ...)");
+        : FormattableString.Invariant($"the same program again, with new SimWorld({world.Seed}, {world.ServerCount}, ...)");
 
     private string DescribePolicies()
     {

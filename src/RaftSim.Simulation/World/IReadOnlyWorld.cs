@@ -4,12 +4,9 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 
-/// <summary>The state of a <see cref="World"/>, without the means to run it, to send requests or to inject faults.</summary>
+/// <summary>The state of a <see cref="World"/>, without the parts that run it, stop its servers or send requests.</summary>
 internal interface IReadOnlyWorld
 {
-    /// <inheritdoc cref="SimWorld.Seed"/>
-    ulong Seed { get; }
-
     /// <inheritdoc cref="SimWorld.Options"/>
     SimOptions Options { get; }
 
@@ -34,14 +31,8 @@ internal interface IReadOnlyWorld
     /// <inheritdoc cref="SimWorld.Committed"/>
     LogIndex Committed { get; }
 
-    /// <summary>What was committed at each index.</summary>
-    CommitHistory Commits { get; }
-
     /// <summary>The restores that state machines have applied, which shift the indexes that clients see.</summary>
     AppliedRestores Restores { get; }
-
-    /// <summary>How much longer a recovery may take under the servers' settings.</summary>
-    RecoveryDelays Delays { get; }
 
     /// <summary>Lets all servers share the configurations that they decode.</summary>
     ConfigurationCodec Configurations { get; }
@@ -58,16 +49,10 @@ internal interface IReadOnlyWorld
     /// <summary>Returns whether a number is that of a clone.</summary>
     bool IsClone(int number);
 
-    /// <summary>Returns whether an address is that of a clone.</summary>
-    bool IsCloneAt(ServerAddress address);
-
     /// <summary>
     /// Returns whether a server is part of the world, up or down. One that joins later or was removed permanently is not.
     /// </summary>
     bool IsPresent(int server);
-
-    /// <inheritdoc cref="SimWorld.IsUp"/>
-    bool IsUp(int server);
 
     /// <inheritdoc cref="SimWorld.Status"/>
     RaftStatus Status(int server);
@@ -76,9 +61,6 @@ internal interface IReadOnlyWorld
     /// Returns a running server, for reading only; throws <see cref="InvalidOperationException"/> if it is down.
     /// </summary>
     ServerNode Node(int server);
-
-    /// <summary>Returns the address of a server, up or down.</summary>
-    ServerAddress AddressOf(int server);
 
     /// <summary>Describes the role and the log of each server, for the explanation of a violation.</summary>
     string DescribeServers();

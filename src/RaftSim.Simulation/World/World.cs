@@ -5,8 +5,8 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Servers and their clients on simulated hardware. A world injects no fault and checks no invariant by itself: it publishes what
-/// happens to its <see cref="Listeners"/>. It fails only where it cannot go on, as when a server throws or replies twice.
+/// Servers and their clients on simulated hardware. A world knows no fault plan and no checker: it publishes what happens to
+/// its <see cref="Listeners"/>. Its parts assert only what they rely on, such as that a server replies once to each request.
 /// </summary>
 /// <remarks>
 /// Its parts own their state, and reach each other through it: a step can crash a server, and a start is a step.
@@ -43,6 +43,7 @@ internal sealed class World : IReadOnlyWorld
         Jobs = options.LeaderJob is { } command ? new SimJobs(this, command) : null;
     }
 
+    /// <inheritdoc cref="SimWorld.Seed"/>
     public ulong Seed { get; }
 
     public SimOptions Options { get; }
@@ -95,10 +96,12 @@ internal sealed class World : IReadOnlyWorld
 
     public LogIndex Committed => Commits.Last;
 
+    /// <summary>What was committed at each index.</summary>
     public CommitHistory Commits { get; } = new();
 
     public AppliedRestores Restores { get; } = new();
 
+    /// <summary>How much longer a recovery may take under the servers' settings.</summary>
     public RecoveryDelays Delays { get; }
 
     public ConfigurationCodec Configurations { get; } = new SharedConfigurations().Codec;
@@ -198,10 +201,12 @@ internal sealed class World : IReadOnlyWorld
 
     public bool IsClone(int number) => number >= Servers.Length;
 
+    /// <summary>Returns whether an address is that of a clone.</summary>
     public bool IsCloneAt(ServerAddress address) => Clones.IsCloneAt(address);
 
     public bool IsPresent(int server) => At(server).Presence == Presence.Present;
 
+    /// <inheritdoc cref="SimWorld.IsUp"/>
     public bool IsUp(int server) => ServerOf(server).IsUp;
 
     public RaftStatus Status(int server) => ServerOf(server).Status;
@@ -211,6 +216,7 @@ internal sealed class World : IReadOnlyWorld
     /// <inheritdoc cref="SimWorld.StateMachine"/>
     public IStateMachine StateMachine(int server) => ServerOf(server).Apply?.Machine ?? throw IsDown(server);
 
+    /// <summary>Returns the address of a server, up or down.</summary>
     public ServerAddress AddressOf(int server) => Servers[server].Options.Address;
 
     /// <summary>

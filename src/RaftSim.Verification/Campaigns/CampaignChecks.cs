@@ -1,6 +1,5 @@
 using System.Globalization;
 using RaftSim.Simulation;
-using RaftSim.Simulation.Faults;
 using RaftSim.Simulation.Timing;
 
 namespace RaftSim.Verification.Campaigns;

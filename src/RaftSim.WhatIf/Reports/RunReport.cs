@@ -3,7 +3,7 @@ using RaftSim.Simulation.Scenarios;
 
 namespace RaftSim.WhatIf.Reports;
 
-/// <summary>The report of a run, as an operator would have observed it: <see cref="SimScenario.Tell"/>.</summary>
+/// <summary>The report of a run, as an operator would have observed it: <see cref="ScenarioReports.Tell"/>.</summary>
 internal sealed record RunReport
 {
     /// <summary>The seed of the run.</summary>

@@ -9,7 +9,6 @@ using Microsoft.Extensions.Options;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
-using RaftSim.Runtime;
 using RaftSim.Server;
 using RaftSim.Testing;
 

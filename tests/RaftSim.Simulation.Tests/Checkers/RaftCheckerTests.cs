@@ -203,12 +203,4 @@ public sealed class RaftCheckerTests
         history.Record(observation);
         checker.Observe(observation);
     }
-
-    private static void Observe(in ServerObservation observation, params ReadOnlySpan<IChecker> checkers)
-    {
-        foreach (IChecker checker in checkers)
-        {
-            checker.Observe(observation);
-        }
-    }
 }

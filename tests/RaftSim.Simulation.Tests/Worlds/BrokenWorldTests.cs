@@ -1,7 +1,6 @@
 using RaftSim.Autopilot;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
-using RaftSim.Simulation.Ending;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 

@@ -1,7 +1,6 @@
 using FsCheck;
 using FsCheck.Fluent;
 using RaftSim.Server;
-using RaftSim.Simulation.Faults;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 

@@ -1,6 +1,5 @@
 using RaftSim.Raft;
 using RaftSim.Server;
-using RaftSim.Simulation.Ending;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 

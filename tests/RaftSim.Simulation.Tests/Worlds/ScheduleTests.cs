@@ -1,7 +1,6 @@
 using FsCheck;
 using FsCheck.Fluent;
 using RaftSim.Server;
-using RaftSim.Simulation.Ending;
 using RaftSim.Simulation.Faults;
 using RaftSim.Testing;
 

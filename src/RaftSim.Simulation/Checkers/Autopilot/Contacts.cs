@@ -77,7 +77,7 @@ internal sealed class Contacts(Func<int, LiveServerState> viewOf, Func<int, Auto
     /// <param name="node">The receiver itself.</param>
     /// <param name="envelope">The message.</param>
     /// <param name="isFromClone">Whether the sender runs on a clone of a server's disk.</param>
-    public void Deliver(int server, ServerNode node, in Envelope envelope, bool isFromClone = false)
+    private void Deliver(int server, ServerNode node, in Envelope envelope, bool isFromClone)
     {
         bool isForNode =
             (envelope.To.IsNone || envelope.To == node.Id) && (envelope.ToDisk.IsNone || envelope.ToDisk == node.Disk);

@@ -150,7 +150,7 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
     /// Handles a correction of a running server's wall clock. All timestamps in its latest state must move with the
     /// clock, and nothing else may change.
     /// </summary>
-    public void OnClockJump(int server, Duration correction)
+    private void OnClockJump(int server, Duration correction)
     {
         if (_histories[server] is not { } history || contacts.ViewOf(server).State is not { } state)
         {

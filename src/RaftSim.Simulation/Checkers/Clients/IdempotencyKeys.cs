@@ -28,7 +28,7 @@ internal sealed class IdempotencyKeys(AppliedRestores restores) : IBuiltInChecke
     public bool? HasJudged { get; private set; }
 
     /// <inheritdoc cref="StateMachineSafety.ResultsMayDiffer"/>
-    public bool ResultsMayDiffer { get; set; }
+    private bool ResultsMayDiffer { get; set; }
 
     /// <inheritdoc/>
     public void Subscribe(WorldListeners listeners)
@@ -39,7 +39,7 @@ internal sealed class IdempotencyKeys(AppliedRestores restores) : IBuiltInChecke
     }
 
     /// <summary>Checks any entry that a server has passed to its state machine.</summary>
-    public void HandleApplied(int server, in AppliedEntry entry, in ApplyResult result)
+    private void HandleApplied(int server, in AppliedEntry entry, in ApplyResult result)
     {
         if (entry.Restore is { } step && entry.Index > _last)
         {
@@ -73,7 +73,7 @@ internal sealed class IdempotencyKeys(AppliedRestores restores) : IBuiltInChecke
         && OutcomesOf(KeyModel.IdOf(key), command.Payload).Exists(static one => one.Outcome == ApplyOutcome.TooManyKeys);
 
     /// <summary>Checks the reply that a client gets for its call, after the replies to its attempts.</summary>
-    public void CheckCall(IReadOnlyList<ServerReply> attempts, ServerReply final)
+    private void CheckCall(IReadOnlyList<ServerReply> attempts, ServerReply final)
     {
         if (final is ErrorReply { Kind: not ServerErrorKind.OutcomeUnknown } error && !IsFromTable(error)
             && attempts.Any(static reply => reply is ErrorReply { Kind: ServerErrorKind.OutcomeUnknown }))

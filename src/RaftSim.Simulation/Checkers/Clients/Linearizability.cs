@@ -26,7 +26,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
     private int _restored;
 
     /// <inheritdoc cref="StateMachineSafety.ResultsMayDiffer"/>
-    internal bool ResultsMayDiffer { get; set; }
+    private bool ResultsMayDiffer { get; set; }
 
     /// <inheritdoc/>
     public string Name => "linearizability";

@@ -56,7 +56,7 @@ internal sealed class ReplyValidity : IBuiltInChecker
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
-    /// <summary>The per-kind reply checkers. The world must register them like all other checkers.</summary>
+    /// <summary>The per-kind reply checkers. They must be subscribed like all other checkers.</summary>
     public IReadOnlyList<IReplyChecker> ReplyCheckers { get; }
 
     /// <inheritdoc/>
@@ -93,7 +93,7 @@ internal sealed class ReplyValidity : IBuiltInChecker
     }
 
     /// <summary>Called when a server replies to a client.</summary>
-    public void OnReply(ulong request, ServerReply reply)
+    private void OnReply(ulong request, ServerReply reply)
     {
         if (_calls.TryTake(request, out TrackedCall call))
         {
@@ -104,7 +104,7 @@ internal sealed class ReplyValidity : IBuiltInChecker
     /// <summary>
     /// Checks the reply to a forwarded write even if the transport refuses it. A duplicate gets it again, when its cause is gone.
     /// </summary>
-    public void OnSendAttempt(int server, in Envelope envelope)
+    private void OnSendAttempt(int server, in Envelope envelope)
     {
         if (envelope.Message.Kind == ServerMessageKind.ForwardReply && envelope.Message.Body is ForwardedReply response
             && _forwarded[server].TryFind((response.Command, response.Term), out TrackedCall call)
@@ -115,7 +115,7 @@ internal sealed class ReplyValidity : IBuiltInChecker
     }
 
     /// <summary>Called after a step that the server has survived.</summary>
-    public void AfterStep(SimServer server)
+    private void AfterStep(SimServer server)
     {
         _received.Clear();
         if (_violation is not null)

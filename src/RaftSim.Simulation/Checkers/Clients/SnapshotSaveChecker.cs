@@ -45,7 +45,7 @@ internal sealed class SnapshotSaveChecker(
     }
 
     /// <summary>Records an operation that a server submits to its apply stage, or that the stage has completed.</summary>
-    public void RecordOp(int server, in SnapshotOp op, bool isDone)
+    private void RecordOp(int server, in SnapshotOp op, bool isDone)
     {
         _exports[server].Record(op, isDone, world.Now);
         if (_exports[server].Count > ExportsMax)

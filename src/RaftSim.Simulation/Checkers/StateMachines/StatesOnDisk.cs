@@ -75,7 +75,7 @@ internal sealed class StatesOnDisk(AppliedRestores restores) : IBuiltInChecker
     }
 
     /// <summary>Records what is durable, after a batch of calls that no crash has interrupted.</summary>
-    public void RecordDurable(int server, LogIndex? reported)
+    private void RecordDurable(int server, LogIndex? reported)
     {
         IncarnationState state = _incarnations[server];
         LogIndex synced =

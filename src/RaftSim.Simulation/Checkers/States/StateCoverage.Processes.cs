@@ -73,7 +73,7 @@ internal sealed partial class StateCoverage
     }
 
     /// <summary>Records that an event-triggered fault was injected.</summary>
-    public void OnTriggeredFault(TriggerEvent trigger)
+    private void OnTriggeredFault(TriggerEvent trigger)
     {
         Mark(SimState.StruckWhenPromoted, trigger == TriggerEvent.Promoted);
         Mark(SimState.StruckWhenAddedAgain, trigger == TriggerEvent.AddedAgain);
@@ -82,7 +82,7 @@ internal sealed partial class StateCoverage
     }
 
     /// <summary>Records that a disk operation was executed or has failed.</summary>
-    public void OnDiskOperation(int server, DiskOpKind kind, FileId file)
+    private void OnDiskOperation(int server, DiskOpKind kind, FileId file)
     {
         switch (kind)
         {
