@@ -59,8 +59,8 @@ public sealed partial class SimulatorLayerTests
         @"^(public|internal) [a-z ]*(class|struct|interface|enum|record) (?<name>[A-Z]\w+)", RegexOptions.ExplicitCapture)]
     private static partial Regex Declaration();
 
-    // Comments, and the members of an enumeration.
-    [GeneratedRegex(@"//.*|^    \w+( = \d+)?,$", RegexOptions.ExplicitCapture)]
+    // Comments, texts without interpolation, and the members of an enumeration.
+    [GeneratedRegex(@"//.*|""[^""{]*""|^    \w+( = \d+)?,$", RegexOptions.ExplicitCapture)]
     private static partial Regex NoCode();
 
     [GeneratedRegex(@"(?<![\w.])[A-Z]\w+")]
