@@ -29,8 +29,8 @@ public sealed class EndpointsPageTests
         Permissions apply only if [access control](../guides/SECURITY.md#access-control) is enabled. Without access control, every
         client has every permission. The paths below `/v1/acl/` then respond with 400, except `/v1/acl/token/self`.
 
-        | permission | meaning | policy that grants it | included in |
-        |---|---|---|---|
+        | permission | who has it, or the policy that grants it | included in |
+        |---|---|---|
         """;
 
     // The components of openapi.json that the page describes once. An endpoint's row names only the first kind.
@@ -55,8 +55,7 @@ public sealed class EndpointsPageTests
                 .Select(static one => $"| {Code(one["name"])} | {Text(one["description"])} |"),
             "",
             AboutPermissions,
-            .. ApiOperation.Permissions().Select(static one => $"| `{one.Key}` | {Text(one.Value!["description"])} "
-                + $"| {Code(one.Value["rules"])} | {Code(one.Value["includedIn"])} |"),
+            .. ApiOperation.Permissions().Select(static one => PermissionRow(one.Key, one.Value!)),
         ];
 
         Golden.Check(Page, string.Join('\n', lines) + "\n");
@@ -68,6 +67,13 @@ public sealed class EndpointsPageTests
         string purpose = $"{Text(operation.Node["summary"])}. {Text(operation.Node["description"])}".TrimEnd();
         string parameters = string.Join("<br>", operation.Parameters.Where(IsShown).Select(Describe));
         return $"| `{method} {path}` | {purpose} | {parameters} | `{operation.Permission}` |";
+    }
+
+    // The table of endpoints already says what a policy's permission allows.
+    private static string PermissionRow(string name, JsonNode permission)
+    {
+        string holders = permission["rules"] is { } rules ? Code(rules) : Text(permission["description"]);
+        return $"| `{name}` | {holders} | {Code(permission["includedIn"])} |";
     }
 
     // Parameters without an effect are accepted only for compatibility with Nomad.

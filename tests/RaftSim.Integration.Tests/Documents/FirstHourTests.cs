@@ -165,8 +165,12 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task The_operator_api_gets_a_port_of_its_own()
     {
-        new PageCode("docs/guides/SERVING.md", code => code.Replace(":4646", WithPorts(":5002"), StringComparison.Ordinal))
-            .Write(2, Path.Combine(_directory.Path, "Page.dll"));
+        const string Security = "docs/guides/SECURITY.md";
+        (int program, _) = Assert.Single(
+            PageCode.Texts(Security, "csharp").Index(),
+            static block => block.Item.StartsWith("using Raft", StringComparison.Ordinal));
+        new PageCode(Security, code => code.Replace(":4646", WithPorts(":5002"), StringComparison.Ordinal))
+            .Write(program, Path.Combine(_directory.Path, "Page.dll"));
         Start(0, Run + "--urls http://127.0.0.1:5001 --Raft:Name s1 --Raft:Ephemeral true");
         await _servers[0]!.Out.WaitForAsync("Now listening");
 
