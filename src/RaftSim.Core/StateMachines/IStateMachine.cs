@@ -44,6 +44,11 @@ public interface IStateMachine
     /// first command, the cluster behaves as if it had no state machine, so old and new servers can run side by side. Never
     /// enable it for a state machine that is in use: its commands in the log would be ignored. Default: false.
     /// </summary>
+    /// <remarks>
+    /// Return <see langword="true"/> in all later versions, too, and return at least 1 from <see cref="CodeVersion"/>. No command
+    /// then enters the log until every server has the state machine. The state machine must keep its state in memory, and must
+    /// support snapshots.
+    /// </remarks>
     bool IsAddedLater => false;
 
     /// <summary>
@@ -86,6 +91,23 @@ public interface IStateMachine
     /// servers of the same <see cref="CodeVersion"/>. It is called between two commands, about every 10 seconds, and must be
     /// quick and change nothing. Default: <see langword="null"/>, which means that results and events are compared instead.
     /// </summary>
+    /// <remarks>
+    /// <para>
+    /// Servers do not compare their snapshots, because equal states may be saved differently. If the <c>Save</c> of a
+    /// <see cref="SimpleStateMachine"/> writes equal bytes or equal JSON for equal states, return its <c>GetSavedChecksum()</c>.
+    /// Commands wait while this method runs, so for a large state, keep a sum of the hashes of its items, and update that sum in
+    /// <see cref="Apply"/>. If the method throws, results and events are compared instead.
+    /// </para>
+    /// <para>
+    /// Comparing results and events gives a false report in two cases, which therefore need this method. In the first, results
+    /// differ between servers on purpose, for example because they include the server's name. In the second, <see cref="Apply"/>
+    /// writes to a database without <see cref="IDiskStateMachine"/>. A restarted server then applies the log again, and gets
+    /// other results for the commands that its database already has.
+    /// </para>
+    /// <para>
+    /// To turn the comparison off, return a constant. Servers of different versions still compare results and events.
+    /// </para>
+    /// </remarks>
     ulong? GetStateChecksum() => null;
 
     /// <summary>

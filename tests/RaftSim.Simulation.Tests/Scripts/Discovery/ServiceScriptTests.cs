@@ -135,8 +135,7 @@ public sealed class ServiceScriptTests : FormedClusterTests
         RequireNotes(applied.Count);
     }
 
-    // The state machine is used only when every member has it. Source: docs/guides/SERVICES.md, "A program that gains a state
-    // machine".
+    // The state machine is used only when every member has it. Source: IStateMachine.IsAddedLater.
     [Theory]
     [Seeds]
     public void The_program_gains_its_state_machine(ulong seed)

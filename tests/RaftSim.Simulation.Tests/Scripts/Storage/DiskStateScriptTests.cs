@@ -2,7 +2,7 @@ using static RaftSim.Simulation.Tests.Scripts.ProbedCluster;
 
 namespace RaftSim.Simulation.Tests.Scripts;
 
-/// <summary>Checks when a state on disk is persisted, and when its log is dropped (docs/guides/SERVICES.md).</summary>
+/// <summary>Checks when a state on disk is persisted, and when its log is dropped (examples/sqlite/README.md).</summary>
 public sealed class DiskStateScriptTests
 {
     private const int Follower = 2;
