@@ -7,6 +7,18 @@ namespace RaftSim.Testing;
 /// Injects faults into any transport, for its messages and its streams. Wrap the transport of every server, and then change the
 /// links between them. Faults accumulate until <see cref="Heal"/>. Thread-safe.
 /// </summary>
+/// <example>
+/// Create one network and one <see cref="LoopbackHub"/> for the cluster, and set the transport in the options of every server:
+/// <code>
+/// FaultyNetwork network = new();
+/// LoopbackHub hub = new();
+/// options.Transport = received => network.Wrap(options.Address, hub.Connect(options.Address, received));
+///
+/// network.Partition(new ServerAddress("s1"), new ServerAddress("s2"));
+/// network.Link(new("s3"), new("s4")).Latency = TimeSpan.FromMilliseconds(50);
+/// network.Heal();
+/// </code>
+/// </example>
 /// <param name="seed">Decides which messages are lost.</param>
 public sealed class FaultyNetwork(ulong seed = 0)
 {
