@@ -83,7 +83,7 @@ internal static class StatusAdvice
             "If a server stops again, its log says why.",
             $"{status.QueriedServer} may be isolated or removed: check the network, and query the others with -address.",
             $"If addresses have changed, restart all servers with their data and all new addresses in {SettingNames.Peers}.",
-            "Only if the quorum is permanently lost: raftsim help storage recover",
+            "Only if the quorum is permanently lost: raftsim help lost-quorum",
         ];
     }
 

@@ -33,7 +33,7 @@ internal sealed record Advice(
         { Survives: true } => "The cluster survives, but to meet the expectation the failure itself must be shorter or smaller.",
         { WhatIf.Product: Product.RaftSim } =>
             "Writes resume when a majority of the voters is back with its data. If that cannot happen, use 'raftsim storage "
-                + "recover': see \"Permanent loss of quorum\" in docs/guides/OPERATIONS.md.",
+                + "recover': see \"Permanent loss of quorum\" in docs/guides/RECOVERY.md.",
         _ => "Writes resume when a majority of the voters is back with its data. If that cannot happen, restart the remaining "
             + "servers with a raft/peers.json that lists only them, as Nomad's guide to outage recovery describes.",
     };

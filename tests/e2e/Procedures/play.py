@@ -235,7 +235,7 @@ def move_aside(server):
 
 def inspect_logs(servers):
     """Returns the cluster, and the term and index of the last entry, of each server that has an intact log."""
-    assert "raftsim storage inspect --data-dir /var/lib/raftsim" in MANUAL
+    assert "raftsim storage inspect --data-dir DIR" in MANUAL
     logs = {}
     for server in servers:
         report = attempt(f"raftsim storage inspect --data-dir s{server}").stdout
@@ -251,7 +251,7 @@ def recover_longest(remaining, empty=()):
     logs = inspect_logs(remaining)
     clusters = {cluster for server, (cluster, *_) in logs.items() if server not in empty}
     longest = max((server for server in logs if logs[server][0] in clusters), key=logs.get)
-    assert "raftsim storage recover --data-dir /var/lib/raftsim --peers s1=10.0.0.1:4647" in MANUAL
+    assert "raftsim storage recover --data-dir DIR --peers NAME=HOST:4647" in MANUAL
     shell(f"raftsim storage recover --data-dir s{longest} {peers(longest)} --yes")
     add(longest)
     rejoin(*(server for server in remaining if server != longest))

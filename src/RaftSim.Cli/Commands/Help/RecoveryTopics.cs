@@ -15,13 +15,15 @@ internal static partial class RecoveryTopics
     /// <summary>The name of each topic, and the heading of its section.</summary>
     public static (string Name, string Heading)[] All =>
     [
+        ("lost-quorum", "Permanent loss of quorum"),
+        ("missing-data", "Servers without their data"),
+        ("unusable-data", "Unusable data"),
+        ("poison-command", "Poison command"),
+        ("divergence", "Divergence"),
         ("two-clusters", "Two clusters"),
         ("copied-directory", "Copied directory"),
         ("replaced-writes", "Replaced writes"),
-        ("unusable-data", "Unusable data"),
         ("save-from-copy", "Save from a copy"),
-        ("poison-command", "Poison command"),
-        ("divergence", "Divergence"),
     ];
 
     /// <summary>Returns the lines of the topic with this name; <see langword="null"/> if there is none.</summary>

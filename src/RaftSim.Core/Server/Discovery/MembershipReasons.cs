@@ -139,7 +139,7 @@ internal sealed class MembershipReasons(ThisServer self, MemberDirectory members
             yield return new(
                 Waiting, self.Options.Address, $"{self.Options.Name} does not campaign, because it lacks the log of a recovery",
                 "Start the servers that the recovery has kept, and run raftsim status on them. Only if the recovered server is "
-                + "permanently lost, recover again: raftsim help storage recover");
+                + "permanently lost, recover again: raftsim help lost-quorum");
         }
     }
 

@@ -12,7 +12,8 @@ namespace RaftSim.Integration.Tests.Hosting;
 public sealed class InitTests
 {
     private const string NoData = "has no data, and has found no cluster";
-    private const string Advice = NoData + @"\. If it had data, .* bring that back\..* Only to create .* 'raftsim storage init";
+    private const string Advice =
+        NoData + @"\. If it had data, .* bring that back; .* help missing-data\..* Only to create .* 'raftsim storage init";
     private const string Withdraws = "withdraws the request for a new cluster, because ";
     private const string UpgradeStep = "no longer exists: remove it. A server that has its data needs nothing else.";
 

@@ -63,8 +63,10 @@ public sealed partial class RecoveryTopicTests
     [InlineData("copied-directory", "Before you start,Save both sides,Let the servers rejoin")]
     [InlineData("replaced-writes",
         "Before you start,Find the longest log,Recover one server,Let the servers rejoin,Read an archive,Restore an archive")]
-    [InlineData("unusable-data", "Before you start,Start the stopped voters,Find the intact servers,Find the longest log,"
-        + "Recover one server,Let the servers rejoin,Restore an archive")]
+    [InlineData("lost-quorum", "Before you start,Start the stopped voters,Count the lost voters,Find the intact servers,"
+        + "Find the longest log,Recover one server,Let the servers rejoin,Replace the cluster,Restore an archive")]
+    [InlineData("missing-data", "Before you start,Replace the cluster,Restore an archive")]
+    [InlineData("unusable-data", "Before you start,Start the stopped voters,Let the servers rejoin")]
     [InlineData("poison-command", "Before you start")]
     [InlineData("divergence", "Before you start")]
     public async Task A_topic_ends_with_the_shared_steps_that_it_links_to(string topic, string headings)
@@ -106,10 +108,14 @@ public sealed partial class RecoveryTopicTests
     [InlineData("replaced-writes", "1. Stop .* keep its data directory.* 2. .*save-from-copy.* 4. .* If it has no leader, and "
         + "step 3 lets you bring back no further voter, go to step 5.* 5. .* Save .* 6. .* Recover one server.* "
         + $"7. Let the servers rejoin.* 8. .*`Healthy`.* with only its own .*{Rejoin}")]
-    [InlineData("unusable-data", "1. Start the stopped voters .see below. that have their data.* If they have a leader, go to "
-        + "step 3.* at least half of the voters .* go to step 4.* 3. Let the server rejoin.* 4. Stop all .* longest log .* among "
-        + "the intact servers.* 5. Recover .* 6. Only if no server is intact, restore a backup.* storage init "
-        + $".* 7. .*`Healthy`.*{Voters}.*{Rejoin}")]
+    [InlineData("lost-quorum", "1. Start the stopped voters .see below. that have their data.* 2. .* If there is a leader, you "
+        + "need no recovery.* 3. .* Continue only if at least half of the voters .* 4. Stop all .* 5. Find the intact servers.* "
+        + "longest log .* among them. Only if no server is intact, replace the cluster.* 6. Recover .* 7. Let the servers "
+        + $"rejoin.* 8. .*`Healthy`.*{Voters}.*{Rejoin}.*storage init")]
+    [InlineData("missing-data", "Do not run `raftsim storage init` yet.* 1. Stop .* 2. Bring its data back.* 3. .* Only if the "
+        + "data of all servers is gone for good, replace the cluster.* 4. .*lost-quorum.* 5. Start .* 6. .*`Healthy`")]
+    [InlineData("unusable-data", "1. Start the stopped voters .see below. that have their data.* 2. .* If they have no leader.*"
+        + $"lost-quorum.* 3. Let the server rejoin.* 4. .*`Healthy`.*{Voters}.*{Rejoin}")]
     [InlineData("save-from-copy", "1. Stop .* cp -a .* 2. .*recover --data-dir COPY.* 3. Start the copy at that unused address, "
         + "without `--peers` and `--join`.* your own program.* 4. .*snapshot save.* 5. Stop the copy.*snapshot inspect")]
     public async Task The_steps_that_lose_nothing_come_first_and_a_check_comes_last(string topic, string steps) =>

@@ -166,7 +166,7 @@ public sealed class StatusReasonTests : IDisposable
         Assert.Equal(corrupt, StoredDirectory.Fingerprint(log));
         await using (ServerHost stuck = await StartAsync(engine, "s3", join: "s1:1"))
         {
-            await WaitForStatusAsync(stuck, 3, "its log says why", "permanently lost: raftsim help storage recover");
+            await WaitForStatusAsync(stuck, 3, "its log says why", "permanently lost: raftsim help lost-quorum");
         }
 
         await RecoverAsync("s3");

@@ -131,7 +131,7 @@ public sealed class StatusScreenTests
         ClusterResponses responses =
             ResponsesOf(new("n1"), new("n2") { Status = statusOfSecond }, new("n3") { Status = "failed" });
         Assert.Matches(
-            $"(?s){start}.*its log says why.*isolated or removed.*raftsim help storage recover\n$",
+            $"(?s){start}.*its log says why.*isolated or removed.*raftsim help lost-quorum\n$",
             Screen(responses with { Leader = "", Health = null }));
     }
 
