@@ -15,7 +15,7 @@ import threading
 import time
 from pathlib import Path
 
-PROGRAM, DOCKERFILE, *ENGINES = sys.argv[1:]
+PROGRAM, DOCKER_SCRIPT, *ENGINES = sys.argv[1:]
 NETWORK = "127.46.0.1"
 SERVICE = "127.46.0.2"
 NO_DATA = b"has no data, and has found no cluster"
@@ -251,11 +251,11 @@ def play_set(line):
 
 
 def play_containers():
-    """Starts the servers of the Dockerfile, and returns their management token."""
-    comment = Path(DOCKERFILE).read_text()
-    line = re.search(r"server --name.*?(?=\n#   done)", comment, re.DOTALL)[0]
-    start(line.replace("\\\n#", ""), 1, 2, 3)
-    initialize(1, re.search(r"docker exec s1 raftsim (storage init .*)", comment)[1])
+    """Starts the servers of examples/docker, and returns their management token."""
+    script = Path(DOCKER_SCRIPT).read_text()
+    line = re.search(r"server --name.*?(?=\ndone)", script, re.DOTALL)[0]
+    start(line.replace("\\\n", ""), 1, 2, 3)
+    initialize(1, re.search(r"docker exec s1 raftsim (storage init .*)", script)[1])
     wait_until("the containers are ready", lambda: all(passes(pod, "readiness") for pod in running))
     require_refusal(1, None)
     variables = manifest.variables(1) | {"NOMAD_TOKEN": ""}
@@ -282,7 +282,7 @@ try:
         play_set(" ".join([*manifest.container["args"], "--engine", engine]))
         stop(*running, loses_volume=True)
     management_token = play_containers()
-    settle("the example of the Dockerfile forms a cluster")
+    settle("the example for Docker forms a cluster")
     play_job()
 finally:
     for left in [*running.values(), *hooks]:
