@@ -330,6 +330,7 @@ play_protection() {
   await_new_write
 
   sed 's/- --min-quorum=3/&\n            - --tls-rpc-upgrade-mode/' raftsim.yaml | kubectl apply -f -
+  documented kubectl delete pod raftsim-2 --ignore-not-found
   await_rollout
   use_secrets
   start_writer
