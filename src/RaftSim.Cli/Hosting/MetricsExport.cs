@@ -30,9 +30,10 @@ internal static class MetricsExport
     /// </summary>
     public static IDisposable? Start(SettingValues values, Terminal terminal)
     {
-        // An empty variable is treated as unset.
+        // An empty variable is treated as unset. The SDK ignores the case of names, so it gets only those that are checked here.
         Dictionary<string, string?> variables = terminal.Environment
             .Where(static one => one.Key.StartsWith("OTEL_", StringComparison.Ordinal) && one.Value.Length > 0)
+            .Where(static one => !one.Key.Any(char.IsLower))
             .ToDictionary(static one => one.Key, static string? (one) => one.Value, StringComparer.Ordinal);
         string? endpoint = values.TextOrNull(KnownSettings.Otlp);
         if (endpoint is not null)
@@ -52,11 +53,13 @@ internal static class MetricsExport
             throw new UsageException($"{name} {GoText.Quote(url)}: {UrlRule}");
         }
 
+        Dictionary<string, string> headers = OtlpHeaders.Take(variables);
+        RequireCertificateForKey(variables);
         OtelVariables.Check(variables, terminal);
         string[] files = [.. variables.Keys.Where(IsTlsFile).Order(StringComparer.Ordinal)];
         try
         {
-            return Export(variables, terminal);
+            return Export(variables, headers, terminal);
         }
         catch (Exception e) when (files.Length > 0
             && e is IOException or UnauthorizedAccessException or InvalidOperationException or CryptographicException)
@@ -67,6 +70,17 @@ internal static class MetricsExport
 
     private static bool IsTlsFile(string name) => name.StartsWith(GeneralPrefix, StringComparison.Ordinal)
         && name.Split('_')[^1] is "CERTIFICATE" or "KEY";
+
+    // The SDK would ignore the key.
+    private static void RequireCertificateForKey(Dictionary<string, string?> variables)
+    {
+        if (Find("CLIENT_KEY") is { } key && Find("CLIENT_CERTIFICATE") is null)
+        {
+            throw new UsageException($"{key}: must be set together with {GeneralPrefix}CLIENT_CERTIFICATE");
+        }
+
+        string? Find(string suffix) => Array.Find([MetricsPrefix + suffix, GeneralPrefix + suffix], variables.ContainsKey);
+    }
 
     private static bool IsEnabled(Dictionary<string, string?> variables, Terminal terminal)
     {
@@ -84,7 +98,8 @@ internal static class MetricsExport
         return exporters.Contains("otlp", StringComparer.Ordinal);
     }
 
-    private static ExportFailureListener Export(Dictionary<string, string?> variables, Terminal terminal)
+    private static ExportFailureListener Export(
+        Dictionary<string, string?> variables, Dictionary<string, string> headers, Terminal terminal)
     {
         // The SDK reads only the general variables, so copy the metrics-specific ones over them.
         foreach (string name in variables.Keys.Where(static key => key.StartsWith(MetricsPrefix, StringComparison.Ordinal))
@@ -110,10 +125,26 @@ internal static class MetricsExport
                     options.Endpoint = new Uri(url);
                 }
 
+                UseHeaders(options, headers);
                 UseProxies(options, new(terminal.EnvVar));
             })
             .Build();
         return new(provider, protocol, terminal);
+    }
+
+    private static void UseHeaders(OtlpExporterOptions options, Dictionary<string, string> headers)
+    {
+        Func<HttpClient> create = options.HttpClientFactory;
+        options.HttpClientFactory = () =>
+        {
+            HttpClient client = create();
+            foreach ((string name, string value) in headers)
+            {
+                client.DefaultRequestHeaders.TryAddWithoutValidation(name, value);
+            }
+
+            return client;
+        };
     }
 
     private static void UseProxies(OtlpExporterOptions options, ProxyRules proxies)

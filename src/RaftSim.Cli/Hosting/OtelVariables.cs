@@ -12,6 +12,8 @@ internal static class OtelVariables
     /// <summary>The prefix of the variables that take precedence for metrics.</summary>
     public const string MetricsPrefix = GeneralPrefix + "METRICS_";
 
+    private const string RetryDirectory = "OTEL_DOTNET_EXPERIMENTAL_OTLP_DISK_RETRY_DIRECTORY_PATH";
+
     /// <summary>Whether <c>OTEL_SDK_DISABLED</c> turns the export off.</summary>
     public static bool IsDisabled(Dictionary<string, string?> variables, Terminal terminal)
     {
@@ -20,18 +22,9 @@ internal static class OtelVariables
         return string.Equals(variables.GetValueOrDefault(Name), "true", StringComparison.OrdinalIgnoreCase);
     }
 
-    /// <summary>
-    /// Removes each malformed value with a warning, as OpenTelemetry's specification asks. Throws <see cref="UsageException"/>
-    /// for malformed headers, because the export is of no use without the credentials that they usually hold.
-    /// </summary>
+    /// <summary>Removes each malformed value with a warning, as OpenTelemetry's specification asks.</summary>
     public static void Check(Dictionary<string, string?> variables, Terminal terminal)
     {
-        string headers = (variables.ContainsKey(MetricsPrefix + "HEADERS") ? MetricsPrefix : GeneralPrefix) + "HEADERS";
-        if (variables.GetValueOrDefault(headers) is { } list && !ArePairs(Uri.UnescapeDataString(list), IsHeader))
-        {
-            throw new UsageException($"{headers}: must be HTTP headers in ASCII, such as api-key=KEY,team=a");
-        }
-
         foreach (string name in variables.Keys.Order(StringComparer.Ordinal).ToList())
         {
             RemoveIfMalformed(variables, name, terminal);
@@ -40,14 +33,14 @@ internal static class OtelVariables
 
     private static void RemoveIfMalformed(Dictionary<string, string?> variables, string name, Terminal terminal)
     {
-        if (variables.GetValueOrDefault(name) is { } value && BrokenRule(name, value) is { } rule)
+        if (variables.GetValueOrDefault(name) is { } value && BrokenRule(name, value, variables) is { } rule)
         {
             terminal.Error.WriteLine($"warning: {name} {GoText.Quote(value)} is ignored: must be {rule}");
             variables.Remove(name);
         }
     }
 
-    private static string? BrokenRule(string name, string value)
+    private static string? BrokenRule(string name, string value, Dictionary<string, string?> variables)
     {
         bool isPositive = int.TryParse(value, CultureInfo.InvariantCulture, out int number) && number > 0;
         return name.Replace(MetricsPrefix, GeneralPrefix, StringComparison.Ordinal) switch
@@ -57,7 +50,11 @@ internal static class OtelVariables
                 isPositive ? null : "a number of milliseconds above 0, such as 10000",
             "OTEL_METRIC_EXPORT_MAX_BATCH_SIZE" => isPositive ? null : "a number above 0",
             "OTEL_METRICS_EXEMPLAR_FILTER" => OneOf("always_on", "always_off", "trace_based"),
-            "OTEL_RESOURCE_ATTRIBUTES" => ArePairs(value, static (_, _) => true) ? null : "pairs such as team=a,zone=b",
+            "OTEL_RESOURCE_ATTRIBUTES" => ArePairs(value) ? null : "pairs such as team=a,zone=b",
+            "OTEL_DOTNET_EXPERIMENTAL_OTLP_RETRY" =>
+                Is("in_memory") || (Is("disk") && !string.IsNullOrWhiteSpace(variables.GetValueOrDefault(RetryDirectory)))
+                    ? null
+                    : $"in_memory, or disk with {RetryDirectory}",
             GeneralPrefix + "PROTOCOL" => OneOf("grpc", "http/protobuf"),
             GeneralPrefix + "COMPRESSION" => OneOf("gzip", "none"),
             GeneralPrefix + "TEMPORALITY_PREFERENCE" => OneOf("cumulative", "delta", "lowmemory"),
@@ -66,16 +63,11 @@ internal static class OtelVariables
             _ => null,
         };
 
-        string? OneOf(params string[] choices) =>
-            choices.Contains(value, StringComparer.OrdinalIgnoreCase) ? null : string.Join(" or ", choices);
+        bool Is(string choice) => value.Equals(choice, StringComparison.OrdinalIgnoreCase);
+
+        string? OneOf(params string[] choices) => Array.Exists(choices, Is) ? null : string.Join(" or ", choices);
     }
 
-    private static bool ArePairs(string list, Func<string, string, bool> isValid) => list.TrimEnd(',').Split(',').All(pair =>
-        pair.Split('=', 2, StringSplitOptions.TrimEntries) is [{ Length: > 0 } key, string value] && isValid(key, value));
-
-    private static bool IsHeader(string name, string value)
-    {
-        using HttpRequestMessage request = new();
-        return !value.AsSpan().ContainsAnyExceptInRange(' ', '~') && request.Headers.TryAddWithoutValidation(name, value);
-    }
+    private static bool ArePairs(string list) => list.TrimEnd(',').Split(',')
+        .All(static pair => pair.Split('=', 2, StringSplitOptions.TrimEntries) is [{ Length: > 0 }, _]);
 }

@@ -30,7 +30,7 @@ internal sealed class Collector : IAsyncDisposable
     /// <summary>The path of the latest export over HTTP.</summary>
     public string? Path { get; private set; }
 
-    /// <summary>The header <c>team</c> of the latest export over HTTP.</summary>
+    /// <summary>The header <c>team</c> of the latest export.</summary>
     public string? Team { get; private set; }
 
     public static async Task<Collector> StartAsync(bool isGrpc)
@@ -61,6 +61,7 @@ internal sealed class Collector : IAsyncDisposable
     private async Task RespondGrpcAsync(HttpContext context)
     {
         Assert.Equal("/opentelemetry.proto.collector.metrics.v1.MetricsService/Export", context.Request.Path);
+        Team = context.Request.Headers["team"];
         byte[] body = await ReadAsync(context);
         Assert.Equal((0, body.Length - 5), (body[0], BinaryPrimitives.ReadInt32BigEndian(body.AsSpan(1))));
         _exports.Writer.TryWrite(ExportMetricsServiceRequest.Parser.ParseFrom(body, 5, body.Length - 5));

@@ -98,6 +98,27 @@ public sealed class MetricsExportTests : IDisposable
     }
 
     [Theory]
+    [InlineData("grpc", "team=a,,", "a")]
+    [InlineData("http/protobuf", "team=a,,", "a")]
+    [InlineData("grpc", "x=1, team = a%2Cb%2520=", "a,b%20=")]
+    [InlineData("http/protobuf", "x=1, team = a%2Cb%2520=", "a,b%20=")]
+    public async Task Headers_arrive_as_the_specification_says(string protocol, string headers, string team)
+    {
+        await using Collector collector = await Collector.StartAsync(isGrpc: protocol is "grpc");
+
+        await RunBrieflyAsync(new(StringComparer.Ordinal)
+        {
+            [Endpoint] = collector.Url,
+            [Protocol] = protocol,
+            ["OTEL_EXPORTER_OTLP_HEADERS"] = headers,
+            ["OTEL_exporter_otlp_headers"] = "not a variable of OpenTelemetry",
+        },
+        collector);
+
+        Assert.Equal(team, collector.Team);
+    }
+
+    [Theory]
     [InlineData("OTEL_METRICS_EXPORTER", "None", false, false)]
     [InlineData("OTEL_METRICS_EXPORTER", "console", false, true)]
     [InlineData("OTEL_METRICS_EXPORTER", "console, otlp", true, true)]
@@ -137,6 +158,14 @@ public sealed class MetricsExportTests : IDisposable
     [InlineData("OTEL_EXPORTER_OTLP_HEADERS", "a=1,,b=secret")]
     [InlineData("OTEL_EXPORTER_OTLP_METRICS_HEADERS", "api key=secret")]
     [InlineData("OTEL_EXPORTER_OTLP_METRICS_HEADERS", "a=secret%0Ab")]
+    [InlineData("OTEL_EXPORTER_OTLP_HEADERS", "=secret")]
+    [InlineData("OTEL_EXPORTER_OTLP_HEADERS", "secret=1,secret=2")]
+    [InlineData("OTEL_EXPORTER_OTLP_HEADERS", "a=1,A=secret")]
+    [InlineData("OTEL_EXPORTER_OTLP_HEADERS", "User-Agent=secret")]
+    [InlineData("OTEL_EXPORTER_OTLP_HEADERS", "te=secret")]
+    [InlineData("OTEL_EXPORTER_OTLP_HEADERS", "Content-Type=secret")]
+    [InlineData("OTEL_EXPORTER_OTLP_METRICS_HEADERS", "grpc-accept-encoding=secret")]
+    [InlineData("OTEL_EXPORTER_OTLP_CLIENT_KEY", "missing.pem")]
     [InlineData("OTEL_EXPORTER_OTLP_CERTIFICATE", "missing.pem")]
     [InlineData("OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE", "missing.pem")]
     public async Task Unusable_credentials_are_reported(string name, string value)
@@ -161,6 +190,7 @@ public sealed class MetricsExportTests : IDisposable
         await using Collector collector = await Collector.StartAsync(isGrpc: true);
         Dictionary<string, string> malformed = new(StringComparer.Ordinal)
         {
+            ["OTEL_DOTNET_EXPERIMENTAL_OTLP_RETRY"] = "disk",
             ["OTEL_EXPORTER_OTLP_COMPRESSION"] = "zip",
             ["OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE"] = "7",
             [Protocol] = "http/json",
