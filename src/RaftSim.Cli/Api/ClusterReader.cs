@@ -26,49 +26,14 @@ internal static class ClusterReader
     /// <param name="errorPrefix">The prefix of error messages.</param>
     /// <param name="cancellation">Cancels the requests.</param>
     public static async Task<ClusterResponses> ReadAvailableAsync(
-        OperatorClient client, TimeSpan timeout, string errorPrefix, CancellationToken cancellation)
+        OperatorClient client, CommandTimeout timeout, string errorPrefix, CancellationToken cancellation)
     {
-        await client.Servers.ChooseServerAsync(cancellation, timeout);
-        EndpointClient server = client.Servers.Current;
-        ApiResponse first = await GetAsync("/v1/status/leader?stale");
-        string knownLeader =
-            first.TryRead(static address => address.Text) ?? throw UsageException.Verbatim(errorPrefix + first.ErrorMessage);
-
-        // Skips requests that need the leader if the server knows none, because they would block for seconds.
-        bool knowsLeader = knownLeader.Length > 0;
-        Task<ApiResponse> leader = GetAsync("/v1/status/leader", knowsLeader);
-        Task<ApiResponse> health = GetAsync(ClusterHealth.Path, knowsLeader);
-        Task<ApiResponse> explanation = GetAsync("/v1/operator/autopilot/explain", knowsLeader);
-        Task<ApiResponse> settings = GetAsync(AutopilotConfiguration.Path + "?stale", knowsLeader);
-        Task<ApiResponse> peers = GetAsync(PeersPath);
-        Task<ApiResponse> raft = GetAsync(RaftConfiguration.Path + "?stale");
-        Task<ApiResponse> members = GetAsync(AgentMembers.Path);
-        Task<ApiResponse> self = GetAsync(SelfPath);
-        await Task.WhenAll(leader, health, explanation, settings, peers, raft, members, self);
-        string confirmed = (await leader).TryRead(static address => address.Text) ?? "";
-        bool hasLeader = confirmed.Length > 0;
-
-        // Only the member list shows that a healthy sole voter is outside its cluster.
-        bool isAlone = (await health).TryRead(ClusterHealth.Read)?.Servers.Count(static one => one.Peer.IsVoter) == 1;
-        (Task<ApiResponse> primary, string needed) = hasLeader && !isAlone ? (health, "operator:read") : (members, "node:read");
-        return new()
-        {
-            KnownLeader = knownLeader,
-            Leader = confirmed,
-            Peers = (await peers).TryRead(static addresses => addresses.Strings),
-            Raft = (await raft).TryRead(RaftConfiguration.Read) is { Servers.Count: > 0 } configuration ? configuration : null,
-            Members = (await members).TryRead(AgentMembers.Read),
-            NoLeaderCause = Server.ErrorPrefix.CausesOf((await members).Body),
-            Settings = (await settings).TryRead(AutopilotConfiguration.Read),
-            Health = hasLeader ? (await health).TryRead(ClusterHealth.Read) : null,
-            Explanation = (await explanation).TryRead(static json => json),
-            Self = (await self).TryRead(static json => json) ?? JsonFields.None,
-            MissingPermission = (await primary).Status == 403 ? needed : null,
-        };
-
-        async Task<ApiResponse> GetAsync(string path, bool enabled = true) => enabled
-            ? await server.ExchangeAsync(HttpMethod.Get, path, null, timeout, cancellation)
-            : new(ApiResponse.NotSent, "");
+        ApiResponse first = await timeout.ShowWaitAsync(
+            CommandTimeout.AddressesOf(client.Servers), () => client.Servers.AskForLeaderAsync(timeout.Value, cancellation));
+        string knownLeader = first.TryRead(static address => address.Text) ?? throw ToException(first, errorPrefix);
+        return await timeout.ShowWaitAsync(
+            knownLeader.Length > 0 ? $"{client.Address} and its leader" : client.Address,
+            () => ReadConcurrentlyAsync(client.Servers.Current, knownLeader, timeout.Value, errorPrefix, cancellation));
     }
 
     /// <summary>
@@ -77,7 +42,6 @@ internal static class ClusterReader
     /// </summary>
     public static async Task<ClusterResponses> ProbeAsync(OperatorClient client, CancellationToken cancellation)
     {
-        await client.Servers.ChooseServerAsync(cancellation);
         (ApiResponse raft, ApiResponse? report, LivenessProbe liveness) = await ObserveAsync(client, cancellation);
         bool isStale = raft.Status is 500;
         string query = isStale ? "?stale" : "";
@@ -112,6 +76,57 @@ internal static class ClusterReader
                 : throw UsageException.Verbatim(
                     ErrorPrefix + response.ErrorMessage + (response.Status is 403 ? $"; --token must give {token}" : ""));
         }
+    }
+
+    private static UsageException ToException(ApiResponse failure, string errorPrefix) =>
+        UsageException.Verbatim(errorPrefix + failure.Problem + (failure.IsTimeout ? CommandTimeout.Hint : "") + failure.Hint);
+
+    private static async Task<ClusterResponses> ReadConcurrentlyAsync(
+        EndpointClient server, string knownLeader, TimeSpan timeout, string errorPrefix, CancellationToken cancellation)
+    {
+        // Skips requests that need the leader if the server knows none, because they would block for seconds.
+        bool knowsLeader = knownLeader.Length > 0;
+        Task<ApiResponse> leader = GetAsync("/v1/status/leader", knowsLeader);
+        Task<ApiResponse> health = GetAsync(ClusterHealth.Path, knowsLeader);
+        Task<ApiResponse> explanation = GetAsync("/v1/operator/autopilot/explain", knowsLeader);
+        Task<ApiResponse> settings = GetAsync(AutopilotConfiguration.Path + "?stale", knowsLeader);
+        Task<ApiResponse> peers = GetAsync(PeersPath);
+        Task<ApiResponse> raft = GetAsync(RaftConfiguration.Path + "?stale");
+        Task<ApiResponse> members = GetAsync(AgentMembers.Path);
+        Task<ApiResponse> self = GetAsync(SelfPath);
+        ApiResponse[] all = await Task.WhenAll(leader, health, explanation, settings, peers, raft, members, self);
+
+        // A server that has stopped responding says nothing about its leader.
+        if (Array.TrueForAll(all, static response => response.Status <= ApiResponse.NoResponse))
+        {
+            throw ToException(await peers, errorPrefix);
+        }
+
+        string confirmed = (await leader).TryRead(static address => address.Text) ?? "";
+        bool hasLeader = confirmed.Length > 0;
+
+        // Only the member list shows that a healthy sole voter is outside its cluster.
+        bool isAlone = (await health).TryRead(ClusterHealth.Read)?.Servers.Count(static one => one.Peer.IsVoter) == 1;
+        (Task<ApiResponse> primary, string needed) = hasLeader && !isAlone ? (health, "operator:read") : (members, "node:read");
+        return new()
+        {
+            KnownLeader = knownLeader,
+            Leader = confirmed,
+            Peers = (await peers).TryRead(static addresses => addresses.Strings),
+            Raft = (await raft).TryRead(RaftConfiguration.Read) is { Servers.Count: > 0 } configuration ? configuration : null,
+            Members = (await members).TryRead(AgentMembers.Read),
+            NoLeaderCause = Server.ErrorPrefix.CausesOf((await members).Body),
+            Settings = (await settings).TryRead(AutopilotConfiguration.Read),
+            Health = hasLeader ? (await health).TryRead(ClusterHealth.Read) : null,
+            Explanation = (await explanation).TryRead(static json => json),
+            Self = (await self).TryRead(static json => json) ?? JsonFields.None,
+            MissingPermission = (await primary).Status == 403 ? needed : null,
+            TimeoutProblem = Array.Find(all, static response => response.IsTimeout)?.Problem,
+        };
+
+        async Task<ApiResponse> GetAsync(string path, bool enabled = true) => enabled
+            ? await server.ExchangeAsync(HttpMethod.Get, path, null, timeout, cancellation)
+            : new(ApiResponse.NotSent, "");
     }
 
     // A new leader's report is empty for its first seconds, and the liveness probe is valid only if the leader does not change.

@@ -62,6 +62,9 @@ internal sealed record ClusterResponses
     /// <summary>The permission that the token lacks for the most useful request; null if it was not denied.</summary>
     public string? MissingPermission { get; init; }
 
+    /// <summary>The description of a timeout that has left a part missing; null if no request timed out.</summary>
+    public string? TimeoutProblem { get; init; }
+
     /// <summary>Joins each server of the Raft configuration with its entries in the member list and the health report.</summary>
     public ObservedPeer[] JoinPeers()
     {

@@ -19,6 +19,11 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
 {
     private const int UploadBufferBytes = 1 << 20;
 
+    private bool _hasChosenServer;
+
+    /// <summary>How long a command waits for a response.</summary>
+    public static TimeSpan ResponseTimeout => TimeSpan.FromMinutes(1);
+
     public ServerPool Servers { get; } = new(options);
 
     /// <summary>The address of the server that responded last.</summary>
@@ -27,6 +32,17 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
     /// <summary>Whether a response consists of <see cref="ArchiveFrames"/>.</summary>
     public static bool HasFrames(HttpResponseMessage response) =>
         response.Content.Headers.ContentType?.MediaType is ArchiveFrames.MediaType;
+
+    /// <summary>Chooses a server if there are several addresses. Fails if the timeout elapses without a response.</summary>
+    public async Task ChooseServerAsync(string errorPrefix, CancellationToken cancellation)
+    {
+        if (await Servers.ChooseServerAsync(ResponseTimeout, cancellation) is { } failure)
+        {
+            throw UsageException.Verbatim(errorPrefix + failure.ErrorMessage);
+        }
+
+        _hasChosenServer = true;
+    }
 
     /// <summary>Sends a GET request and returns the response, whatever its status.</summary>
     public Task<ApiResponse> GetAsync(string path, string errorPrefix, CancellationToken cancellation) =>
@@ -141,13 +157,12 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
         HttpMethod method, string path, string? body, string errorPrefix, CancellationToken cancellation)
     {
         // A write that gets no response cannot be retried safely, so it must not go to a server that hangs.
-        if (method != HttpMethod.Get)
+        if (method != HttpMethod.Get || !_hasChosenServer)
         {
-            await Servers.ChooseServerAsync(cancellation);
+            await ChooseServerAsync(errorPrefix, cancellation);
         }
 
-        TimeSpan timeout = Servers.Count > 1 && method == HttpMethod.Get ? RetryPolicy.ResponseTimeout : TimeSpan.FromMinutes(1);
-        ApiResponse response = await Servers.SendAsync(method, path, body, RetryPolicy.Once(timeout), cancellation);
+        ApiResponse response = await Servers.SendAsync(method, path, body, RetryPolicy.Once(ResponseTimeout), cancellation);
         return response.Status > 0 ? response : throw UsageException.Verbatim(errorPrefix + response.OutcomeMessage);
     }
 }

@@ -34,6 +34,9 @@ internal sealed record ApiResponse(int Status, string Problem, string Body = "",
     /// <summary>The parsed body of a result or a conflict; otherwise, or if it is not JSON, a missing element.</summary>
     public JsonFields Json { get; } = Status is 200 or 409 or 429 && Body.Length > 0 ? JsonFields.Parse(Body) : JsonFields.None;
 
+    /// <summary>Whether the request's timeout elapsed without a response.</summary>
+    public bool IsTimeout { get; init; }
+
     /// <summary>Whether the TLS handshake failed.</summary>
     public bool IsTlsFailure { get; init; }
 

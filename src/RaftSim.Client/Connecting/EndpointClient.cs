@@ -100,7 +100,7 @@ internal sealed class EndpointClient : IDisposable
                 write is { IsSent: false } ? ApiResponse.NotSent : ApiResponse.NoResponse,
                 FormattableString.Invariant($"{Address.Url} did not respond within {attemptTimeout.TotalSeconds:0.#} seconds"))
             {
-                Hint = AddressHint,
+                Hint = AddressHint, IsTimeout = true,
             };
         }
         catch (HttpRequestException e)
@@ -218,6 +218,9 @@ internal sealed class EndpointClient : IDisposable
         _http.DefaultRequestHeaders.Clear();
         _redirects.IsRestricted = HasCredentials;
     }
+
+    /// <summary>Makes the next request use a new connection.</summary>
+    public void Reconnect() => _handler.Reconnect(_handler.Generation);
 
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();

@@ -22,6 +22,9 @@ internal static class SafeToStopCommand
     // When waiting seems futile, a new server may still be starting.
     private static readonly TimeSpan _futileWaitMax = TimeSpan.FromSeconds(10);
 
+    // A hook runs within its supervisor's time limit, and need not hold a server that hangs.
+    private static readonly TimeSpan _hookResponseTimeout = TimeSpan.FromSeconds(15);
+
     // On an overloaded machine, an election takes several timeouts.
     private static readonly TimeSpan _leaderWaitMax = TimeSpan.FromSeconds(60);
 
@@ -76,7 +79,7 @@ internal static class SafeToStopCommand
     {
         string path = SafeToStopEndpoint.PathFor(servers) + (isHook ? "&reserve" : "");
         bool isLeaderless = false;
-        RetryPolicy policy = RetryPolicy.Once(TimeSpan.FromSeconds(15)) with
+        RetryPolicy policy = RetryPolicy.Once(isHook ? _hookResponseTimeout : OperatorClient.ResponseTimeout) with
         {
             ShouldRetry = response =>
             {
@@ -90,7 +93,8 @@ internal static class SafeToStopCommand
         while (true)
         {
             isLeaderless = false;
-            ApiResponse response = await client.Servers.SendAsync(HttpMethod.Get, path, null, policy, cancellation);
+            ApiResponse? timedOut = isHook ? null : await client.Servers.ChooseServerAsync(policy.AttemptTimeout, cancellation);
+            ApiResponse response = timedOut ?? await client.Servers.SendAsync(HttpMethod.Get, path, null, policy, cancellation);
             StopVerdict? received = SafeToStopEndpoint.Read(response);
             StopVerdict verdict = received ?? StopVerdict.NotYet(DescribeTransientFailure(client, response));
 

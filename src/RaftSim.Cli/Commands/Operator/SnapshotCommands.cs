@@ -12,6 +12,8 @@ namespace RaftSim.Cli.Commands;
 internal static class SnapshotCommands
 {
     private const string Path = "/v1/operator/snapshot";
+    private const string SaveErrorPrefix = "Failed to get snapshot file: ";
+    private const string RestoreErrorPrefix = "Failed to get restore snapshot: ";
     private static readonly Option<bool> _stale = ApiOptions.Flag(
         "stale", "Saves the state of the server at --address, even without a leader. It may lack acknowledged writes.");
 
@@ -62,7 +64,7 @@ internal static class SnapshotCommands
                 using TransferProgress progress = new(terminal);
                 SnapshotDownload download = new(target, client.Address, terminal, progress);
                 await client.TransferAsync(
-                    Path + (isStale ? "?stale" : ""), null, "Failed to get snapshot file: ",
+                    Path + (isStale ? "?stale" : ""), null, SaveErrorPrefix,
                     response => download.ReceiveAsync(response, cancellation), cancellation);
             }
 
@@ -95,7 +97,7 @@ internal static class SnapshotCommands
         }
 
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-        await client.Servers.ChooseServerAsync(cancellation);
+        await client.ChooseServerAsync(SaveErrorPrefix, cancellation);
         await SaveToAsync(file, client, parsed.GetValue(_stale), ApiOptions.Output(parsed, terminal), cancellation);
         terminal.Out.WriteOneLine($"State file written to {name}");
         return 0;
@@ -108,12 +110,12 @@ internal static class SnapshotCommands
     private static async Task<int> RestoreAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-        await client.Servers.ChooseServerAsync(cancellation);
+        await client.ChooseServerAsync(RestoreErrorPrefix, cancellation);
         await using FileStream archive = Open(FileOf(parsed, terminal));
         using (TransferProgress progress = new(ApiOptions.Output(parsed, terminal)))
         {
             await client.TransferAsync(
-                Path, progress.Track("Uploading", archive), "Failed to get restore snapshot: ",
+                Path, progress.Track("Uploading", archive), RestoreErrorPrefix,
                 response => TrackRestoreAsync(response, progress, cancellation), cancellation);
         }
 

@@ -7,13 +7,12 @@ namespace RaftSim.Cli.Commands.Status;
 /// <summary><c>raftsim status</c>: shows a cluster's health, and what to do if something is wrong.</summary>
 internal static class StatusCommand
 {
-    private const string DefaultTimeout = "3s";
     private const string ErrorPrefix = "Error reading the status: ";
 
     private static readonly Option<bool> _json = ApiOptions.Flag("json", "Prints one JSON object.");
     private static readonly Option<bool> _verbose = ApiOptions.Flag("verbose", "Lists every server, with its address and id.");
     private static readonly Option<string?> _timeout = ApiOptions.Value(
-        "timeout", "TIME", $"How long to wait for the server, and then for its leader. Default: {DefaultTimeout}.");
+        "timeout", "TIME", "How long to wait for the server, and then for its leader. Default: 1m.");
 
     /// <summary>Creates the command.</summary>
     public static Command Create(Terminal terminal)
@@ -33,19 +32,17 @@ internal static class StatusCommand
 
     private static async Task<int> RunAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
-        string text = parsed.GetValue(_timeout) ?? DefaultTimeout;
-        if (!Duration.TryParse(text, out Duration timeout, out _) || timeout <= Duration.Zero || timeout > Duration.Seconds(60))
-        {
-            throw new UsageException($"--timeout \"{text}\": must be a time above 0 and up to 1m, such as 10s");
-        }
-
+        CommandTimeout timeout = CommandTimeout.Parse(parsed.GetValue(_timeout), OperatorClient.ResponseTimeout, terminal);
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         ClusterStatus status;
         try
         {
-            TimeSpan requestTimeout = TimeSpan.FromTicks(timeout.Nanos / TimeSpan.NanosecondsPerTick);
-            ClusterResponses responses =
-                await ClusterReader.ReadAvailableAsync(client, requestTimeout, ErrorPrefix, cancellation);
+            ClusterResponses responses = await ClusterReader.ReadAvailableAsync(client, timeout, ErrorPrefix, cancellation);
+            if (responses.TimeoutProblem is { } problem)
+            {
+                terminal.Error.WriteLine($"warning: the status is incomplete, because {problem}{CommandTimeout.Hint}");
+            }
+
             status = new(StatusFacts.Of(responses))
             {
                 AddressOption = parsed.GetValue<string?>("--address") is { Length: > 0 } ? $" -address={client.Address}" : "",

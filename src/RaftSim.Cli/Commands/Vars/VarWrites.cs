@@ -63,7 +63,7 @@ internal sealed class VarWrites(VarContext context)
 
     // A write without an index is not retried if it gets no response, so it must not go to a server that hangs.
     private Task PrepareAsync(ulong? index, CancellationToken cancellation) =>
-        index is null ? context.Client.Servers.ChooseServerAsync(cancellation) : Task.CompletedTask;
+        index is null ? context.Client.Servers.ChooseServerAsync(RetryPolicy.ResponseTimeout, cancellation) : Task.CompletedTask;
 
     private static UsageException WithHint(ClusterException conflict, ulong? index, string alternative)
     {

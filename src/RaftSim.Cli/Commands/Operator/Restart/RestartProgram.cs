@@ -53,7 +53,9 @@ internal sealed class RestartProgram
         catch (TimeoutException e)
         {
             throw new UsageException(
-                $"{CommandFor(server)} did not end within {(Duration)timeout}, and still runs as process {process.Id}", e);
+                $"{CommandFor(server)} did not end within the -timeout of {(Duration)timeout}, and still runs as process "
+                    + $"{process.Id}",
+                e);
         }
 
         if (process.ExitCode != 0)

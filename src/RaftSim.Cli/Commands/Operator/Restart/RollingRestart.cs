@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftSim.Cli.Api;
 using RaftSim.Cli.Output;
 using RaftSim.Client;
 using RaftSim.Server;
@@ -7,7 +8,7 @@ namespace RaftSim.Cli.Commands.Restart;
 
 /// <summary>
 /// Restarts servers one at a time. A failed check throws a <see cref="UsageException"/> with the reason, and is retried until the
-/// timeout.
+/// timeout. A request that has timed out is not retried, because it has used up that time.
 /// </summary>
 /// <param name="servers">All servers with a known HTTP address, in the order in which followers are restarted.</param>
 /// <param name="skipped">The names of the servers to skip.</param>
@@ -186,6 +187,7 @@ internal sealed class RollingRestart(
         Current = server.Name;
         Log(server.Name, $"running {program.CommandFor(server.Name)}");
         await program.RunAsync(server.Name, Timeout, cancellation);
+        server.Api.Reconnect();
         AgentInfo? self = null;
         ClusterObservation after = await PollAsync(server.Name, CheckRejoinedAsync, wasHealthy: false);
         double seconds = terminal.Time.GetElapsedTime(startedAt).TotalSeconds;
@@ -285,19 +287,19 @@ internal sealed class RollingRestart(
                     return cluster;
                 }
             }
-            catch (UsageException e)
+            catch (UsageException e) when (e.InnerException is not TimeoutException)
             {
                 wasHealthy = false;
                 healthySince = null;
                 TimeSpan waited = terminal.Time.GetElapsedTime(startedAt);
                 if (waited >= Timeout)
                 {
-                    throw new UsageException($"after {(Duration)Timeout}, {e.Message}", e);
+                    throw new UsageException($"after {(Duration)Timeout}, {e.Message}{CommandTimeout.Hint}", e);
                 }
 
                 if (waited >= _logWaitAfter && reported.Add(e.Message))
                 {
-                    Log(subject, $"waiting: {e.Message}");
+                    terminal.Error.WriteOneLine($"{subject}: waiting: {e.Message}");
                 }
             }
 

@@ -43,7 +43,8 @@ internal static class RollingRestartCommand
                     + "By default, all servers of the cluster at --address. A token without TLS needs each HTTP_ADDRESS.",
             },
             ApiOptions.Flag("dry-run", "Checks the cluster and prints the steps, but changes nothing."),
-            ApiOptions.Value("timeout", "TIME", "The timeout of each wait for the cluster, COMMAND or a server. Default: 2m."),
+            ApiOptions.Value(
+                "timeout", "TIME", "The timeout of each wait for a response, the cluster, COMMAND or a server. Default: 2m."),
             new Option<string[]>(Skip)
             {
                 Description = "Servers that are not restarted, such as those that an interrupted run has finished.",
@@ -64,10 +65,10 @@ internal static class RollingRestartCommand
 
     private static async Task<int> RunAsync(ParseResult parsed, Terminal terminal)
     {
-        TimeSpan timeout = ParseTimeout(parsed.GetValue<string?>("--timeout") ?? "2m");
+        CommandTimeout timeout = CommandTimeout.Parse(parsed.GetValue<string?>("--timeout"), TimeSpan.FromMinutes(2), terminal);
         RestartProgram program = new(parsed.GetRequiredValue<string>("command"), terminal);
         CancellationToken interrupted = terminal.CatchInterruption();
-        using ServerFinder finder = new(parsed, terminal);
+        using ServerFinder finder = new(parsed, timeout, terminal);
         RollingRestart? run = null;
         try
         {
@@ -77,7 +78,7 @@ internal static class RollingRestartCommand
                 .Select(name => new ServerSelector(name, labels).Require($"{Skip} ").Name);
             run = new(servers, skipped, program, terminal, interrupted)
             {
-                Timeout = timeout,
+                Timeout = timeout.Value,
                 AllowsOutage = parsed.GetValue<bool>(AllowOutage),
                 Archives = parsed.GetValue<string?>(SaveDir) is { } directory
                     ? new(OptionFile.PathOf(directory, terminal.CurrentDirectory), terminal)
@@ -95,9 +96,4 @@ internal static class RollingRestartCommand
                 : $"nothing was restarted: {reason}", e);
         }
     }
-
-    private static TimeSpan ParseTimeout(string text) =>
-        Duration.TryParse(text, out Duration timeout, out _) && timeout > Duration.Zero && timeout <= TimeSpan.FromDays(1)
-            ? timeout.ToTimeSpan()
-            : throw new UsageException($"--timeout \"{text}\": must be a positive duration such as 90s or 5m, at most 24h");
 }

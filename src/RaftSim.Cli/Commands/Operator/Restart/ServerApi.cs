@@ -6,21 +6,29 @@ namespace RaftSim.Cli.Commands.Restart;
 
 /// <summary>
 /// The requests that a rolling restart sends to one HTTP address. They report each failure as a
-/// <see cref="UsageException"/>.
+/// <see cref="UsageException"/>, and a timeout as one with an inner <see cref="TimeoutException"/>.
 /// </summary>
 /// <param name="client">The client for the address.</param>
 /// <param name="plaintext">A fallback client without TLS, if the server may not have TLS yet.</param>
-internal sealed class ServerApi(OperatorClient client, EndpointClient? plaintext)
+/// <param name="timeout">The timeout of each request.</param>
+internal sealed class ServerApi(OperatorClient client, EndpointClient? plaintext, CommandTimeout timeout)
 {
-    // Longer than the server's own timeouts: it reports "no leader" after 4.5 s, and times out a change after 10 s.
-    private static readonly TimeSpan _readTimeout = TimeSpan.FromSeconds(6);
-    private static readonly TimeSpan _writeTimeout = TimeSpan.FromSeconds(12);
-
     /// <summary>The server's HTTP URL.</summary>
     public string Address => client.Address;
 
     /// <summary>The client for that URL.</summary>
     public OperatorClient Client => client;
+
+    /// <summary>Returns the exception for a request that has timed out.</summary>
+    public static UsageException TimedOut(ApiResponse response) =>
+        new(response.Problem + CommandTimeout.Hint, new TimeoutException(response.Problem));
+
+    /// <summary>Drops the connections. After a reboot or a change of address, a request on them might never fail.</summary>
+    public void Reconnect()
+    {
+        client.Servers.Current.Reconnect();
+        plaintext?.Reconnect();
+    }
 
     /// <summary>Queries <c>/v1/agent/self</c>.</summary>
     public Task<AgentInfo> SelfAsync(CancellationToken cancellation) =>
@@ -75,16 +83,22 @@ internal sealed class ServerApi(OperatorClient client, EndpointClient? plaintext
 
     private async Task<ApiResponse> SendAsync(HttpMethod method, string path, CancellationToken cancellation)
     {
-        TimeSpan timeout = method == HttpMethod.Get ? _readTimeout : _writeTimeout;
-        ApiResponse response = await client.Servers.Current.ExchangeAsync(method, path, null, timeout, cancellation);
+        ApiResponse response = await ExchangeAsync(client.Servers.Current);
         if (response.Status is not ApiResponse.NotSent || plaintext is null)
         {
             return response;
         }
 
         // A TLS server responds to a plaintext request with 400, which would mask the TLS error.
-        ApiResponse fallback = await plaintext.ExchangeAsync(method, path, null, timeout, cancellation);
+        ApiResponse fallback = await ExchangeAsync(plaintext);
         return fallback.Status is ApiResponse.NotSent or ApiResponse.NoResponse or 400 ? response : fallback;
+
+        async Task<ApiResponse> ExchangeAsync(EndpointClient server)
+        {
+            ApiResponse result = await timeout.ShowWaitAsync(
+                server.Address.Url, () => server.ExchangeAsync(method, path, null, timeout.Value, cancellation));
+            return result.IsTimeout ? throw TimedOut(result) : result;
+        }
     }
 
     // Omits the hint to try another server: a rolling restart needs a response from each one.

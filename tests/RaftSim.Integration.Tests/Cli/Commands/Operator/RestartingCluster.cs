@@ -77,7 +77,8 @@ internal sealed class RestartingCluster(string directory) : TimeProvider, IAsync
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        bool isShort = dueTime <= TimeSpan.FromSeconds(1);
+        // The timeout of a request is no wait.
+        bool isShort = dueTime <= TimeSpan.FromSeconds(1) && state is not CancellationTokenSource;
         Interlocked.Add(ref _ticks, isShort ? dueTime.Ticks : 0);
         return base.CreateTimer(callback, state, isShort ? TimeSpan.Zero : Timeout.InfiniteTimeSpan, period);
     }

@@ -209,7 +209,8 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
     }
 
     [Theory]
-    [InlineData("not restarted", "after 2s, s3 has not restarted")]
+    [InlineData(
+        "not restarted", "after 2s, s3 has not restarted, although the command has succeeded; to wait longer, use -timeout")]
     [InlineData("silent", "Unexpected response code: 500")]
     [InlineData("unhealthy", "s3 is not healthy")]
     [InlineData("behind", "s3 has not caught up")]
@@ -231,6 +232,15 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         _cluster.Restarted = static _ => { };
         await RunAsync(0, "--skip s2");
         Assert.Equal("s2 s3 s3 to:s2 s1", Steps);
+    }
+
+    [Fact]
+    public async Task A_long_wait_is_shown_on_standard_error()
+    {
+        Break(_cluster.Servers[2], "behind");
+        Assert.StartsWith(
+            "cluster: waiting: s3 has not caught up with the leader\nerror: nothing was restarted: after 6s, ",
+            await RunAsync(1, "-timeout 6s"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -262,7 +272,7 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
     {
         string line = await RunAsync(1, "-timeout 1s", $"{ShellLines.Forever} && echo $1");
 
-        Assert.Contains("did not end within 1s, and still runs as process ", line, StringComparison.Ordinal);
+        Assert.Contains("did not end within the -timeout of 1s, and still runs as process ", line, StringComparison.Ordinal);
         using Process command = Process.GetProcessById(int.Parse(line.Split("as process ")[1].Split('.')[0], provider: null));
         command.Kill(entireProcessTree: true);
         await command.WaitForExitAsync().DefaultTimeout();

@@ -3,6 +3,8 @@ using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
+using RaftSim.Cli;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
@@ -78,7 +80,7 @@ public sealed class StatusCommandTests
         FakeOperator cluster = new() { Servers = 3, HasLeader = false };
         await using WebApplication api = await TestWeb.ServeAsync(cluster);
         (string json, string error) = await InProcess.EndAsync(
-            3, ".", null, "status", "-json", "-timeout=1m", "-address", api.Urls.Single());
+            3, ".", StopClock, "status", "-json", "-address", api.Urls.Single());
         Assert.Equal(("no-leader", ""), ((string?)JsonNode.Parse(json)!["Verdict"], error));
         Assert.Contains("\"Engine\":null", json, StringComparison.Ordinal);
         AssertEach(cluster.Requests, static request => Assert.True(request.IsStale || request is GetAgentRequest));
@@ -91,7 +93,7 @@ public sealed class StatusCommandTests
             new FakeOperator { Servers = 3 },
             static builder => builder.Services.Configure<OperatorApiOptions>(static options => options.Access.Enabled = true));
         (string text, string error) = await InProcess.EndAsync(
-            1, ".", null, "status", "-timeout=1m", $"-address={api.Urls.Single()}");
+            1, ".", StopClock, "status", $"-address={api.Urls.Single()}");
         Assert.StartsWith(
             "Unknown: the token may not read the health of the servers\nLeader     127.0.0.1:4647\n",
             text, StringComparison.Ordinal);
@@ -114,8 +116,11 @@ public sealed class StatusCommandTests
     [Theory]
     [InlineData("0s")]
     [InlineData("5")]
-    [InlineData("2m")]
+    [InlineData("25h")]
     public async Task An_invalid_timeout_is_refused(string value) => Assert.Equal(
-        $"error: --timeout \"{value}\": must be a time above 0 and up to 1m, such as 10s",
+        $"error: --timeout \"{value}\": must be a positive duration such as 90s or 5m, at most 24h",
         await InProcess.FailAsync(".", null, "status", "-timeout", value, "-address=http://127.0.0.1:1"));
+
+    // On a busy machine, the command would otherwise say that it is waiting.
+    private static Terminal StopClock(Terminal terminal) => terminal with { Time = new FakeTimeProvider() };
 }
