@@ -14,7 +14,7 @@ internal static partial class SampleShell
     /// <param name="addresses">The HTTP addresses of the test's cluster. A command cannot reach any other.</param>
     public static async Task<string> RunAsync(string command, IReadOnlyList<string> addresses)
     {
-        string[] words = [.. Word().Matches(command).Select(static found => found.Value.Trim('\''))];
+        string[] words = [.. Word().Matches(command).Select(static found => found.Value.Trim('\'', '"'))];
         AssertEachIfAny(
             words.Where(static word => word.Contains("://", StringComparison.Ordinal)),
             url => Assert.Contains(new Uri(url[url.IndexOf("http", StringComparison.Ordinal)..]).Authority, addresses));
