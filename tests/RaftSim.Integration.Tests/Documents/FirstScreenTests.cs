@@ -44,22 +44,22 @@ public sealed partial class FirstScreenTests : IDisposable
         string[] curls = [.. _commands.Where(static line => line.StartsWith("curl ", StringComparison.Ordinal))
             .Select(line => WithAddresses(line, addresses))];
 
-        Assert.Contains("\"MaxTrailingLogs\":250", await SampleShell.RunAsync(curls[0], addresses), StringComparison.Ordinal);
-        Assert.Equal("true", await SampleShell.RunAsync(curls[1], addresses));
-        JsonNode changed = JsonNode.Parse(await SampleShell.RunAsync(curls[0], addresses))!;
-        Assert.Equal(("3s", 250), ((string)changed["LastContactThreshold"]!, (int)changed["MaxTrailingLogs"]!));
-        string checkAndSet = curls[1].Replace(" -d ", $"?cas={changed["ModifyIndex"]} -d ", StringComparison.Ordinal);
-        Assert.Equal("true", await SampleShell.RunAsync(checkAndSet, addresses));
-        Assert.Equal("false", await SampleShell.RunAsync(checkAndSet, addresses));
         Assert.StartsWith(
             """{"FailureTolerance":1,"Healthy":true""",
-            await SampleShell.RunAsync(curls[2], addresses),
+            await SampleShell.RunAsync(curls[0], addresses),
             StringComparison.Ordinal);
+        Assert.Contains("\"MinQuorum\":0", await SampleShell.RunAsync(curls[1], addresses), StringComparison.Ordinal);
+        Assert.Equal("true", await SampleShell.RunAsync(curls[2], addresses));
+        JsonNode changed = JsonNode.Parse(await SampleShell.RunAsync(curls[1], addresses))!;
+        Assert.Equal((2, 250), ((int)changed["MinQuorum"]!, (int)changed["MaxTrailingLogs"]!));
+        string checkAndSet = curls[2].Replace(" -d ", $"?cas={changed["ModifyIndex"]} -d ", StringComparison.Ordinal);
+        Assert.Equal("true", await SampleShell.RunAsync(checkAndSet, addresses));
+        Assert.Equal("false", await SampleShell.RunAsync(checkAndSet, addresses));
         screen.Press("k");
         await screen.WaitForAsync(
             static text => text.Contains("s1  stopped", StringComparison.Ordinal) && Tolerance().IsMatch(text));
         Assert.StartsWith(
-            """{"FailureTolerance":0,""", await SampleShell.RunAsync(curls[2], addresses), StringComparison.Ordinal);
+            """{"FailureTolerance":0,""", await SampleShell.RunAsync(curls[0], addresses), StringComparison.Ordinal);
 
         Assert.Contains("<html", await TestWeb.RequireAsync("GET", WithAddresses(Page().Match(_screen).Value, addresses)));
         foreach (string command in NonEmpty(_commands.Where(static line => line.Split(' ') is ["raftsim", ..])))
