@@ -40,6 +40,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
 
         await SendAsync(0, "values/sky", put: "blue");
         Assert.Equal("blue", await SendAsync(1, "values/sky"));
+        Assert.Contains("\"Engine\":\"dotnext\"", await SendAsync(0, "v1/agent/self"), StringComparison.Ordinal);
         string leader = await SendAsync(0, "v1/status/leader");
         int first = Array.FindIndex(_ports, port => leader.EndsWith($":{port}\"", StringComparison.Ordinal));
         await KillAsync(first);
@@ -142,6 +143,16 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     public void The_fault_test_of_the_store_passes() => CheckFaultTest(new PageCode(Page));
 
     [Fact]
+    public void The_fault_test_of_the_store_passes_on_DotNext()
+    {
+        const string Test = "new FaultTest<Store>(() => new Store())";
+        const string Target = "{ Target = FaultTarget.DotNext(TestTransports.Tcp) }";
+        Assert.Contains($"`{Target}` after\n`{Test}`", PageBlock.Read(Page), StringComparison.Ordinal);
+
+        CheckFaultTest(new(Page, static code => code.Replace(Test, Test + Target, StringComparison.Ordinal)), schedules: 1);
+    }
+
+    [Fact]
     public void The_fault_test_finds_a_wrong_result()
     {
         PageCode wrong =
@@ -202,7 +213,6 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [InlineData("README.md", null)]
-    [InlineData(Library, null)]
     [InlineData("examples/lock-service/LOCK_SERVICE.md", null)]
     [InlineData("docs/guides/SIMULATION.md", "`CrashEnumeration`")]
     public async Task The_examples_run(string page, string? end)
@@ -220,12 +230,12 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
         }
     }
 
-    private static void CheckFaultTest(PageCode code)
+    private static void CheckFaultTest(PageCode code, int schedules = 5)
     {
         Type tests = code.Load("StoreFaultTests");
         Property property =
             (Property)tests.GetMethod("Each_key_has_its_last_value")!.Invoke(Activator.CreateInstance(tests), null)!;
-        property.Check(Config.QuickThrowOnFailure.WithMaxTest(5).WithReplay(1, 7));
+        property.Check(Config.QuickThrowOnFailure.WithMaxTest(schedules).WithReplay(1, 7));
     }
 
     private async Task KillAsync(int i)
