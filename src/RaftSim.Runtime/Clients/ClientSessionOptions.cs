@@ -2,7 +2,10 @@ using RaftSim.Server;
 
 namespace RaftSim.Runtime;
 
-/// <summary>Settings of a <see cref="ClientSession"/>.</summary>
+/// <summary>
+/// Settings of a <see cref="ClientSession"/>. The properties are init-only. So to set them for the injected session, either bind
+/// them to a configuration section, or register <c>Options.Create(new ClientSessionOptions { … })</c> as a service.
+/// </summary>
 public sealed record ClientSessionOptions
 {
     /// <summary>

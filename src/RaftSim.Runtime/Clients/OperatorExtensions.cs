@@ -52,6 +52,11 @@ public static class OperatorExtensions
     /// must also hold if the servers that have not responded since the call count as unhealthy. If no round has begun by the
     /// limit, the condition alone decides. If a fault takes time to show, as a slow disk does, first wait for its effect.
     /// </summary>
+    /// <remarks>
+    /// Autopilot computes a report every <see cref="CommonServerOptions.AutopilotStateInterval"/>, so the call usually takes up
+    /// to one such interval, and a limit should allow for two. If a fake <see cref="IOperator"/> builds its own reports, the call
+    /// returns the first one that meets the condition, however old.
+    /// </remarks>
     /// <param name="server">Any server of the cluster that keeps running.</param>
     /// <param name="condition">What the report must show.</param>
     /// <param name="limit">How long to wait. Default: 2 minutes. The last requests take up to 2 s more.</param>

@@ -25,7 +25,10 @@ public enum RaftRequestError
     OutcomeUnknown,
 
     /// <summary>
-    /// The client session has expired. A command that was sent before may have been applied. Open a new session.
+    /// The client session has expired. A command that was sent before may have been applied. Either the cluster has not heard
+    /// from the session for its <see cref="ClientSessionOptions.Lifetime"/>, or the session has repeated a command whose result
+    /// the cluster has dropped. The cluster stores about 1 MiB of results for each session, so keep results small. The injected
+    /// session reopens by itself for the next command. In place of any other, open a new one.
     /// </summary>
     SessionExpired,
 

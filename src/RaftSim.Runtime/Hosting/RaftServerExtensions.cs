@@ -41,6 +41,21 @@ public static class RaftServerExtensions
     /// </code>
     /// </example>
     /// </summary>
+    /// <remarks>
+    /// <para>
+    /// The server does not look for a transport, an engine or nested options such as <see cref="TlsOptions"/> among the services.
+    /// If one is registered there, it only logs a warning. Set it in <see cref="RaftServerOptions"/> instead.
+    /// </para>
+    /// <para>
+    /// With a fake <see cref="TimeProvider"/> whose time stands still, no leader is elected and no request times out, so the
+    /// server logs a warning. Keep advancing the fake time, also while a test waits for a health report. If you only need a fixed
+    /// date, derive from <see cref="TimeProvider"/>, and override nothing but <see cref="TimeProvider.GetUtcNow"/>.
+    /// </para>
+    /// <para>
+    /// A slow logger must not delay Raft, so the server writes to it through a queue of 10,000 entries. When the queue overflows,
+    /// a warning reports how many entries were dropped.
+    /// </para>
+    /// </remarks>
     public static IServiceCollection AddRaftServer(this IServiceCollection services, Action<RaftServerOptions> configure) =>
         services.AddRaftServer(configure, exitOnUncaughtFailure: true);
 
