@@ -24,6 +24,12 @@ internal sealed record ClusterOverview
     /// <summary>The reason why the queried server is unresponsive; empty if it responds.</summary>
     public string Silence { get; init; } = "";
 
+    /// <summary>
+    /// How a local cluster has halted the queried server, for which another one then responds: stopped, paused or cut off. Empty
+    /// if it runs.
+    /// </summary>
+    public string Halt { get; init; } = "";
+
     /// <summary>The id of the leader; empty without a leader.</summary>
     public string Leader { get; init; } = "";
 
@@ -81,9 +87,10 @@ internal sealed record ClusterOverview
 /// <param name="Notes">Why autopilot is blocked, and its notes.</param>
 /// <param name="Next">The operator's next steps.</param>
 /// <param name="Precautions">The steps that come before the stop or removal of any server.</param>
+/// <param name="JoinCosts">The consequences of joining a server.</param>
 internal sealed record VerdictView(
     string Urgency, string Summary, string? Voters, IReadOnlyList<string> Reasons, IReadOnlyList<string> Notes,
-    IReadOnlyList<string> Next, IReadOnlyList<string> Precautions);
+    IReadOnlyList<string> Next, IReadOnlyList<string> Precautions, IReadOnlyList<string> JoinCosts);
 
 /// <summary>One server of the Raft configuration.</summary>
 internal sealed record ServerOverview
@@ -120,6 +127,9 @@ internal sealed record ServerOverview
 
     /// <summary>Why it has no vote; empty for a voter.</summary>
     public string NonVoterReason { get; init; } = "";
+
+    /// <summary>The consequences of removing it; empty unless <see cref="ClusterOverview.IsReported"/>.</summary>
+    public IReadOnlyList<string> RemovalCosts { get; init; } = [];
 
     /// <summary>Its redundancy zone; empty for none.</summary>
     public string Zone { get; init; } = "";

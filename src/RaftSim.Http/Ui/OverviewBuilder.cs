@@ -28,6 +28,13 @@ internal static class OverviewBuilder
         {
             Id = raft.Self.ToString(),
             Engine = status.Facts.Engine ?? "",
+            Halt = halted.GetValueOrDefault(view.Server, LocalServerState.Running) switch
+            {
+                LocalServerState.Stopped => "stopped",
+                LocalServerState.Paused => "paused",
+                LocalServerState.CutOff => "cut off",
+                _ => "",
+            },
             Leader = status.Leader is null ? "" : raft.Leader.ToString(),
             Term = (long)raft.Term.Value,
             Applied = raft.Applied.Value,
@@ -63,7 +70,8 @@ internal static class OverviewBuilder
         [.. status.Reasons],
         [.. AutopilotPlans.NotesOf(status).Prepend(status.Facts.Problem).Where(static note => note.Length > 0)],
         [.. StatusAdvice.For(status)],
-        [.. StatusAdvice.PrecautionsFor(status)]);
+        [.. StatusAdvice.PrecautionsFor(status)],
+        [.. MembershipCosts.OfJoin(status)]);
 
     private static ServerOverview ServerOf(StatusServer server, ClusterStatus status, PolledFacts polled, LeaderReport? latest)
     {
@@ -85,6 +93,7 @@ internal static class OverviewBuilder
             Reason = polled.HaltOf(server.Label) ?? (isConfirmed ? explanation!.HealthReason : ""),
             Outlook = server.Outlook is ServerExplanation.NothingToDo ? "" : server.Outlook,
             NonVoterReason = server.NonVoterReason,
+            RemovalCosts = [.. MembershipCosts.OfRemoval(status, server)],
             Zone = server.Zone,
             IsReadReplica = server.Role is "replica",
             Version = server.Version,

@@ -32,6 +32,28 @@ public sealed class ClusterStatusTests
         Assert.Equal(urgency is "Now", TextOf(facts).Contains("storage recover", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("VVV", "s2", "s2 is a voter. Without it the cluster survives no further failure.")]
+    [InlineData("VVVVV", "s2", "s2 is a voter. Without it the cluster survives 1 more failure.")]
+    [InlineData("VVVVv", "s2", "s2 is a voter. Without it the cluster survives no further failure.")]
+    [InlineData("VVVV", "s2", "s2 is a voter. Without it the cluster survives 1 more failure, as before.")]
+    [InlineData("VVv", "s2", "s2 is a voter. Without it too few healthy voters are left, and the cluster stops.")]
+    [InlineData("VVv", "s3", "s3 is a voter. Without it the cluster survives no further failure, as before.")]
+    [InlineData("V", "s1", "s1 is the only voter: it cannot be removed.")]
+    [InlineData("VVVN", "s4", "s4 is not a voter: removing it does not change the failure tolerance.")]
+    public void A_removal_is_described_by_the_failure_tolerance_that_it_leaves(string servers, string name, string cost)
+    {
+        ClusterStatus status = new(FactsOf(servers));
+        Assert.Equal(cost, MembershipCosts.OfRemoval(status, status.Peers.Single(server => server.Name == name)).First());
+    }
+
+    [Theory]
+    [InlineData("VV", "If it becomes one of 3 voters, the cluster survives 1 more failure.")]
+    [InlineData("VVV", "If it becomes one of 4 voters, the cluster survives 1 more failure, as before.")]
+    [InlineData("VVv", "If it becomes one of 4 voters, the cluster survives no further failure, as before.")]
+    public void A_join_promises_no_voter(string servers, string cost) =>
+        Assert.Equal(cost, MembershipCosts.OfJoin(new(FactsOf(servers))).Last());
+
     [Fact]
     public void A_leader_without_a_report_gives_no_verdict() => AssertVerdict(
         WithoutLeader(FactsOf("VVV")) with { Leader = "s1:1", IsLeaderNew = true }, "Wait", "Unknown: the leader is new");
