@@ -6,7 +6,7 @@ import { Looks, withCluster, withPage } from "./support.mjs";
 
 // Servers s1, s2, …: v votes, n does not; a capital letter is a healthy one. s1 leads.
 const stateOf = servers => ({
-  Leader: "id1", Verdict: { Precautions: [] },
+  Leader: "id1", IsReported: true, Obstacle: "",
   Servers: [...servers].map((kind, i) => {
     const IsFailing = kind === kind.toLowerCase();
     return {
@@ -20,15 +20,11 @@ const Settings = {
   EnableRedundancyZones: false, DisableUpgradeMigration: false, EnableCustomUpgrades: false,
 };
 
-const Costs = [
-  ["costOfRemoval", "VVV", 1, "s2 is a voter. Without it the cluster survives no further failure."],
-  ["costOfRemoval", "VVVVV", 1, "s2 is a voter. Without it the cluster survives 1 more failure."],
-  ["costOfRemoval", "VVVV", 1, "s2 is a voter. Without it the cluster survives 1 more failure, as before."],
-  ["costOfRemoval", "VVv", 1, "s2 is a voter. Without it too few healthy voters are left, and the cluster stops."],
-  ["costOfRemoval", "VVv", 2, "s3 is a voter. Without it the cluster survives no further failure, as before."],
-  ["costOfRemoval", "V", 0, "s1 is the only voter: it cannot be removed."],
-  ["costOfRemoval", "VVVN", 3, "s4 is not a voter: removing it does not change the failure tolerance."],
-  ["costOfTransfer", "VVV", 1, "Writes pause briefly while s2 takes over from s1."],
+const Transfers = [
+  ["VVV", 1, { costs: ["Writes pause briefly while s2 takes over from s1."] }],
+  ["VVV", 0, { obstacle: "s1 is the leader already." }],
+  ["VvV", 1, { obstacle: "s2 cannot take over: it does not respond." }],
+  ["VNV", 1, { obstacle: "s2 cannot take over: it has no vote." }],
 ];
 
 const Changes = [
@@ -44,10 +40,10 @@ const Changes = [
 
 test("The costs follow from the state", () => withCluster(1, ([server]) =>
   withPage(`${server.url}/ui/`, Looks.light, async page => {
-    for (const [action, servers, which, cost] of Costs) {
-      const [first] = await page.evaluate(
-        async ([name, now, i]) => (await import("./cost.js"))[name](now, now.Servers[i]), [action, stateOf(servers), which]);
-      assert.equal(first, cost);
+    for (const [servers, which, expected] of Transfers) {
+      const cost = await page.evaluate(
+        async ([now, i]) => (await import("./cost.js")).costOfTransfer(now, now.Servers[i]), [stateOf(servers), which]);
+      assert.deepEqual(cost, expected);
     }
 
     for (const [change, cost] of Changes) {

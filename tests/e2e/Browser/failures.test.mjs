@@ -2,10 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkAccess, Looks, says, shot, until, withCluster, withPage } from "./support.mjs";
+import { agree, checkAccess, enterToken, Looks, says, shot, until, withCluster, withPage } from "./support.mjs";
 
 const states = page => page.locator("#table .state").allTextContents();
 const button = (page, name) => page.getByRole("button", { name, exact: true });
+const actionsIn = names => names.filter(name => !/^(Cancel|Undo|Show )/.test(name));
 
 test("A page that hears nothing of its cluster says so", t => withCluster(2, async ([s1, s2], join) => {
   const s3 = await join();
@@ -31,7 +32,14 @@ test("A page that hears nothing of its cluster says so", t => withCluster(2, asy
 
   await t.test("Without a connection, health is unknown", () => withPage(`${s1.url}/ui/`, Looks.light, async page => {
     await until(async () => (await states(page)).map(state => state.split(" ")[0]).join() === "healthy,healthy");
+    await page.fill("#MaxTrailingLogs", "300");
+    await button(page, "Remove… s2").click();
     await s1.stop();
+    await says(page, "question-obstacle", "s1 is not available");
+    assert.deepEqual(await page.getByRole("button", { disabled: false }).allTextContents().then(actionsIn), []);
+    await page.keyboard.press("Escape");
+    await page.focus("#prefix");
+    await button(page, "Remove… s2").waitFor({ state: "hidden" });
     await says(page, "headline", "No connection to s1");
     assert.deepEqual(await states(page), ["unknown", "unknown"]);
     assert.doesNotMatch(await page.innerText("#table"), /leader|healthy|alive|ago|Safe to stop|Remove/);
@@ -45,7 +53,6 @@ test("A page that hears nothing of its cluster says so", t => withCluster(2, asy
   }, /net::ERR_|status of 500/));
 }));
 
-// `raftsim server` has no state machine that diverges or throws. UiStateEndpointTests has what such servers send.
 test("The page shows a verdict as text, and its precautions before a stop", () => withCluster(1, async ([server]) => {
   const read = async () => (await fetch(`${server.url}/ui/state`)).json();
   await until(async () => (await read()).Now.IsReported);
@@ -99,14 +106,14 @@ test("A failed request is shown as a failure", t => withCluster(1, async ([serve
     await button(page, "Remove… s1").click();
     for (const [fail, text] of Failures) {
       await page.route("**/raft/peer?*", fail, { times: 1 });
-      await page.click("#question-yes");
+      await agree(page);
       await says(page, "question-error", text);
     }
     await page.route("**/raft/peer?*", async route => {
       await page.keyboard.press("Escape");
       await route.abort();
     });
-    await page.click("#question-yes");
+    await agree(page);
     await says(page, "question-title", "Remove s1: the request failed");
     await says(page, "question-error", "may have succeeded");
   });
@@ -132,8 +139,7 @@ test("The page says which permission a token lacks, and when it is not valid", t
     return send("PUT", "token", { Type: "client", Policies: [Name] }, admin);
   }));
   const part = (name, secret, use) => t.test(name, () => withPage(`${server.url}/ui/`, Looks.light, async page => {
-    await page.fill("#token", secret);
-    await page.keyboard.press("Enter");
+    await enterToken(page, secret);
     await use(page);
   }, /status of 403/));
 

@@ -6,7 +6,9 @@ import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { checkAccess, checkWidth, folder, Looks, says, shot, withPage } from "./support.mjs";
+import {
+  checkAccess, checkWidth, checkWords, enlargeText, enterToken, folder, Looks, says, shot, until, withPage,
+} from "./support.mjs";
 
 // Starts a cluster of three, hands the address of s1's page to `use`, and stops it.
 async function withLab(use, ...options) {
@@ -32,6 +34,10 @@ test("The page of a killed server works, and can restart it", () => withLab(url 
   await button("Kill s1").click();
   await button("Start s1").waitFor();
   await page.waitForFunction(() => /\bs1\b/.test(document.getElementById("advice").textContent), null, { timeout: 60_000 });
+  await says(page, "servers-obstacle", "s1 is stopped, so use the page of another server");
+  await page.fill("#MaxTrailingLogs", "300");
+  const actions = page.getByRole("button", { name: /^(Safe to stop|Make leader|Remove…|Join|Save)/, disabled: false });
+  assert.deepEqual(await actions.allTextContents(), []);
   await page.getByRole("button", { name: /^greeting/ }).click();
   assert.equal(await page.getByLabel("Value").inputValue(), "hello");
   await page.getByLabel("Value").fill("still here");
@@ -89,14 +95,54 @@ test("With two of four voters killed, the page says at once that the quorum is l
     await shot(page, "quorum-lost");
   }, /status of 500/), "--servers", "4", "--failure-timeout", "1h"));
 
+test("A question follows the cluster, also on a phone with large text", () => withLab(url =>
+  withPage(url, Looks.light, async page => {
+    const act = async (Action, Server) => assert.ok(
+      (await fetch(`${url}lab`, { method: "POST", body: JSON.stringify({ Action, Server }) })).ok, `${Action} ${Server}`);
+    const press = name => page.getByRole("button", { name, exact: true, disabled: false }).press("Enter");
+    const checkLayout = async () => {
+      await checkWidth(page);
+      await checkWords(page);
+    };
+    await enlargeText(page);
+    await says(page, "headline", "Healthy: 5 servers, 5 voters");
+    const followers = page.getByRole("row").filter({ has: page.locator(".badge:empty") });
+    const [chosen, other] = (await followers.locator(".name").allTextContents()).slice(-2);
+
+    await press(`Remove… ${chosen}`);
+    await says(page, "question-cost", "survives 1 more failure.");
+    await act("kill", other);
+    await says(page, "question-cost", "survives no further failure.");
+    await says(page, "question-change", "This has changed");
+    await page.locator("#question-yes").press("Enter");
+    assert.equal(await page.textContent("#question-yes"), `Remove ${chosen}`);
+    await checkAccess(page);
+    await checkLayout();
+    await page.keyboard.press("Escape");
+    await checkLayout();
+
+    await press(`Safe to stop? ${chosen}`);
+    await page.waitForSelector("#question[open]");
+    await act("start", other);
+    await says(page, "question-title", `Check again whether ${chosen} is safe to stop`);
+    await page.keyboard.press("Escape");
+
+    await says(page, "headline", "Healthy: 5 servers, 5 voters");
+    await press(`Remove… ${chosen}`);
+    const { Id } = (await (await fetch(`${url}state`)).json()).Now.Servers.find(server => server.Name === chosen);
+    await until(async () => (await fetch(`${url}../v1/operator/raft/peer?id=${Id}`, { method: "DELETE" })).ok);
+    await says(page, "question-obstacle", `${chosen} is no longer in the cluster.`);
+    await page.keyboard.press("Escape");
+    await page.waitForFunction(() => document.activeElement.id === "servers");
+  }, /status of (429|500)/), "--servers", "5", "--cleanup-dead-servers", "false"));
+
 test("Over HTTPS the page accepts a token, is live, and links to the other servers", async () => {
   const file = join(folder, "secure.json");
   await writeFile(file, JSON.stringify({ Tokens: [{ Name: "admin", Secret: "admin-admin-admin-admin", Type: "management" }] }));
   const look = { ...Looks.light, ignoreHTTPSErrors: true };
   await withLab(url => withPage(url, look, async page => {
     assert.equal(new URL(url).protocol, "https:");
-    await page.fill("#token", "admin-admin-admin-admin");
-    await page.keyboard.press("Enter");
+    await enterToken(page, "admin-admin-admin-admin");
     await page.getByRole("button", { name: "Kill s1", exact: true }).waitFor({ timeout: 60_000 });
     const other = await page.getByRole("link", { name: "s2", exact: true }).getAttribute("href");
     assert.match(other, /^https:/);

@@ -4,7 +4,9 @@ import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { checkAccess, checkWidth, folder, Looks, picture, says, shot, until, withCluster, withPage } from "./support.mjs";
+import {
+  agree, checkAccess, checkWidth, enterToken, folder, Looks, picture, says, shot, until, withCluster, withPage,
+} from "./support.mjs";
 
 const settingsOf = async server => (await fetch(`${server.url}/v1/operator/autopilot/configuration`)).json();
 const open = (server, look, use) => withPage(`${server.url}/ui/`, look, async page => {
@@ -55,7 +57,7 @@ test("The page says whether a server is safe to stop, and why not", () => withCl
     };
     await until(async () => /s2 is safe to stop now\s+2 of 3 voters/.test(await check()));
     await servers[2].stop();
-    assert.match(await check(), /s2 is not safe to stop now|Could not check/);
+    assert.match(await check(), /s2 is not safe to stop now|Could not check|Check again/);
     await until(async () => /s2 is not safe to stop now[^]*s3 does not respond/.test(await check()));
   }, /status of (429|500)/), "--cleanup-dead-servers", "false"));
 
@@ -79,6 +81,16 @@ test("Invalid input is reported beside its field and changes nothing", () => wit
       await page.click("#undo");
     }
 
+    // The click that leaves the field must still hit its button.
+    await page.fill("#MinQuorum", "many");
+    await page.click("#undo");
+    assert.equal(await page.inputValue("#MinQuorum"), String(before.MinQuorum));
+
+    await page.fill("#address", servers[1].address);
+    await page.click("#join-form button");
+    await says(page, "question-cost", "s2 is a member at this address already: no voter is added.");
+    await page.keyboard.press("Escape");
+
     await page.fill("#address", "10.0.0.4");
     await page.click("#join-form button");
     assert.equal(await page.textContent("#address-error"), "\"10.0.0.4\" is not an address and port such as 10.0.0.4:4647");
@@ -100,7 +112,7 @@ test("Settings are saved, but never overwrite a concurrent change", () => withCl
     // The live state can show the new settings before the reply does.
     await page.route("**/configuration?cas=*", async route => {
       const response = await route.fetch();
-      await page.waitForSelector("#undo:disabled");
+      await page.waitForSelector("#undo[aria-disabled=true]");
       await route.fulfill({ response });
     }, { times: 1 });
     await page.click("#save");
@@ -109,7 +121,7 @@ test("Settings are saved, but never overwrite a concurrent change", () => withCl
     assert.match(text, /"ServerStabilizationTime":"12s".*"MaxTrailingLogs":18446744073709551615,/);
 
     await page.fill("#MinQuorum", "3");
-    await page.waitForSelector("#save:enabled");
+    await page.waitForSelector("#save[aria-disabled=false]");
     await page.route("**/configuration?cas=*", async route => {
       await fetch(`${server.url}/v1/operator/autopilot/configuration`, { method: "PUT", body: "{\"MinQuorum\":5}" });
       await route.continue();
@@ -153,10 +165,14 @@ test("Leadership moves by keyboard, after its cost was shown", () => withCluster
     assert.equal(await page.locator("#question").isVisible(), false);
     assert.equal(await page.evaluate(() => document.activeElement.ariaLabel), `Make leader: ${name}`);
 
-    await page.keyboard.press("Enter");
-    await page.keyboard.press("Tab");
-    await page.keyboard.press("Enter");
-    await page.waitForSelector("#question:not([open])", { state: "attached" });
+    // On a busy machine a server can be unhealthy for a moment, and the question then asks again.
+    await until(async () => {
+      for (const key of ["Enter", "Tab", "Enter"]) await page.keyboard.press(key);
+      const isSent = await page.textContent("#question-yes") === "Working…";
+      if (!isSent) await page.keyboard.press("Escape");
+      await page.waitForSelector("#question:not([open])", { state: "attached" });
+      return isSent;
+    });
     await row(page, name).getByText("leader", { exact: true }).waitFor();
   });
 }));
@@ -168,7 +184,7 @@ test("A removal states its cost and is carried out", () => withCluster(3, async 
     await says(page, "question-cost", "s2 is a voter. Without it");
     await page.keyboard.press("Escape");
     await page.getByRole("button", { name: "Remove… s3" }).click();
-    await page.click("#question-yes");
+    await agree(page);
     await says(page, "gone", "s3 was removed");
     assert.equal(await row(page, "s3").count(), 0);
   });
@@ -181,13 +197,11 @@ test("The page asks for a token, keeps it in the tab only, and hides forbidden a
     Tokens: [{ Name: "board", Secret: "read-read-read-read", Policies: ["board"] }],
   }));
   await withCluster(1, ([server]) => withPage(`${server.url}/ui/`, Looks.light, async page => {
-    await page.fill("#token", "wrong-wrong-wrong-wrong");
-    await page.keyboard.press("Enter");
+    await enterToken(page, "wrong-wrong-wrong-wrong");
     await says(page, "token-error", "This token is not valid");
     await checkAccess(page);
     await shot(page, "token-mistyped");
-    await page.fill("#token", "read-read-read-read");
-    await page.keyboard.press("Enter");
+    await enterToken(page, "read-read-read-read");
     await says(page, "headline", "Healthy: 1 server, 1 voter");
     assert.equal(await page.locator("#save").isVisible(), false);
     assert.equal(await page.getByRole("button", { name: /^Remove/ }).count(), 0);

@@ -24,7 +24,7 @@ test("The settings form reports real conflicts, and only those", t => withCluste
     }, { times: 1 });
     await page.click("#save");
     await says(page, "settings-result", "Saved.");
-    await page.waitForSelector("#save:enabled");
+    await page.waitForSelector("#save[aria-disabled=false]");
     assert.doesNotMatch(await page.innerText("#settings"), /elsewhere/);
     await shot(page, "settings-own-save");
     await page.click("#save");
@@ -76,8 +76,9 @@ test("The settings form reports real conflicts, and only those", t => withCluste
     await page.click("#save");
     await change({ MaxTrailingLogs: 900 });
     await says(page, "settings", "changed elsewhere");
-    await page.click("#question-yes");
-    await says(page, "settings-result", "Not saved");
+    await says(page, "question-obstacle", "The settings were changed elsewhere.");
+    await page.locator("#question-yes").press("Enter");
+    assert.ok(await page.isVisible("#question"));
     assert.equal((await read()).MaxTrailingLogs, 900);
   });
 }));

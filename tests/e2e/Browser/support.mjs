@@ -75,6 +75,21 @@ export async function withPage(url, look, use, expected = /^$/) {
 export const says = (page, id, text) => page.waitForFunction(
   ([place, part]) => document.getElementById(place).textContent.includes(part), [id, text], { timeout: 60_000 });
 
+// Enters a token, and waits for the page that is loaded with it.
+export async function enterToken(page, secret) {
+  await page.fill("#token", secret);
+  await Promise.all([page.waitForEvent("load"), page.keyboard.press("Enter")]);
+}
+
+// Confirms the open question, also if it asks again: on a busy machine, a server can be unhealthy for a moment.
+export const agree = page => page.waitForFunction(() => {
+  const read = document.getElementById("question-read"), yes = document.getElementById("question-yes");
+  if (!read.checked) read.click();
+  const isEnabled = yes.ariaDisabled === "false";
+  if (isEnabled) yes.click();
+  return isEnabled;
+});
+
 // Contrast, names, roles and the like, by the rules of axe-core.
 export async function checkAccess(page) {
   await page.evaluate(axe);
@@ -90,6 +105,29 @@ export async function checkWidth(page) {
     inside: document.documentElement.scrollWidth, outside: document.documentElement.clientWidth,
   }));
   assert.ok(inside <= outside, `the page is ${inside} pixels wide in a window of ${outside}`);
+}
+
+// Makes the window 360 pixels wide and the browser's default text twice as large. A picture of the whole page undoes that.
+export async function enlargeText(page) {
+  await page.setViewportSize({ width: 360, height: 740 });
+  await (await page.context().newCDPSession(page)).send("Page.setFontSizes", { fontSizes: { standard: 32, fixed: 26 } });
+  await page.waitForFunction(() => getComputedStyle(document.documentElement).fontSize === "32px");
+}
+
+// No ordinary word may be split over two lines.
+export async function checkWords(page) {
+  assertNone("words break in the middle", await page.evaluate(() => {
+    const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT), broken = [], range = new Range();
+    while (texts.nextNode()) {
+      if (texts.currentNode.parentElement.closest(".unseen")) continue;
+      for (const word of texts.currentNode.data.matchAll(/\b[A-Za-z]{2,14}\b/g)) {
+        range.setStart(texts.currentNode, word.index);
+        range.setEnd(texts.currentNode, word.index + word[0].length);
+        if (new Set([...range.getClientRects()].map(box => box.top)).size > 1) broken.push(word[0]);
+      }
+    }
+    return broken;
+  }));
 }
 
 // Writes docs/images/NAME.png when the tests run with --pictures.
@@ -120,49 +158,75 @@ async function freePorts(count) {
   return ports;
 }
 
+// How a program is told its name, addresses and peers. `prefix` is the path under which it serves the API.
+const Command = {
+  file: program, prefix: "",
+  argsOf: (name, http, rpc, peers) => ["server", "--name", name, "--data-dir", name, "--http", http, "--rpc", rpc,
+    "--peers", peers.join(), "--join", peers.map(peer => peer.split("=")[1]).join()],
+};
+const Host = {
+  file: process.env.BROWSER_HOST, prefix: "/admin/raft",
+  argsOf: (name, http, rpc, peers) => [`--Raft:Name=${name}`, `--Raft:DataFolder=${name}`, `--urls=http://${http}`,
+    `--Raft:Bind=${rpc}`, "--Logging:LogLevel:Default=Warning",
+    ...peers.flatMap((peer, i) => [`--Raft:Peers:${i}=${peer}`, `--Raft:Join:${i}=${peer.split("=")[1]}`])],
+};
+
 // Starts servers, each a process of its own, and hands them to `use` when the cluster is healthy. `url` is the HTTP address of a
-// server; `stop` kills its process, and `start` starts it again with its data. The options are those of `raftsim server`.
+// server, `address` its Raft address, `data` its data directory, and `log` the end of its output. `stop` kills its process, and
+// `start` starts it again with its data and any further options. The options are those of `raftsim server`.
 // `use` also gets a function that starts one more server, with further options, which joins the others.
-export async function withCluster(count, use, ...options) {
+export const withCluster = (count, use, ...options) => withServers(Command, count, true, use, options);
+
+// The same, but nobody has asked for a cluster yet.
+export const withWaitingServers = (count, use) => withServers(Command, count, false, use, []);
+
+// The same as withCluster, with the program in the directory Host.
+export const withHosts = (count, use, ...options) => withServers(Host, count, true, use, options);
+
+async function withServers(kind, count, isInitialized, use, options) {
   const ports = await freePorts(2 * count), home = await mkdtemp(join(folder, "cluster-"));
-  const peers = Array.from({ length: count }, (_, i) => `s${i + 1}=127.0.0.1:${ports[2 * i + 1]}`);
-  const shared = ["--peers", peers.join(), "--join", peers.map(peer => peer.split("=")[1]).join(), ...options];
-  const servers = peers.map((_, i) => makeServer(`s${i + 1}`, ports[2 * i], ports[2 * i + 1], home, shared));
-  const init = await raftsim("storage", "init", "--data-dir", join(home, "s1"));
-  assert.equal(init.code, 0, init.output);
+  const peers = Array.from({ length: count }, (_, i) => `s${i + 1}=127.0.0.1:${ports[2 * i + 1]}`), servers = [];
+  const add = ([http, rpc], ...more) => {
+    const name = `s${servers.length + 1}`, address = `127.0.0.1:${rpc}`;
+    const server = { name, address, url: `http://127.0.0.1:${http}${kind.prefix}`, data: join(home, name) };
+    const args = [...kind.argsOf(name, `127.0.0.1:${http}`, address, peers), ...options, ...more];
+    servers.push(Object.assign(server, { stop: () => Promise.resolve(), start: (...last) => start(server, [...args, ...last]) }));
+    return server;
+  };
+  const start = (server, args) => watch(server, spawn(kind.file, args, { cwd: home, stdio: ["ignore", "pipe", "pipe"] }));
+  peers.forEach((_, i) => add(ports.slice(2 * i)));
+  if (isInitialized) {
+    const init = await raftsim("storage", "init", "--data-dir", servers[0].data);
+    assert.equal(init.code, 0, init.output);
+  }
   try {
     await Promise.all(servers.map(server => server.start()));
     // 403: it asks for a token.
-    await until(async () => [200, 403].includes((await fetch(`${servers[0].url}/v1/operator/autopilot/health`)).status));
+    const health = `${servers[0].url}/v1/operator/autopilot/health`;
+    await until(async () => !isInitialized || [200, 403].includes((await fetch(health)).status));
     await use(servers, async (...more) => {
-      const [http, rpc] = await freePorts(2);
-      servers.push(makeServer(`s${servers.length + 1}`, http, rpc, home, [...shared, ...more]));
-      await servers.at(-1).start();
-      return servers.at(-1);
+      const server = add(await freePorts(2), ...more);
+      await server.start();
+      return server;
     });
   } finally {
     await Promise.all(servers.map(server => server.stop()));
   }
 }
 
-function makeServer(name, http, rpc, home, options) {
-  const args = ["server", "--name", name, "--data-dir", name,
-    "--http", `127.0.0.1:${http}`, "--rpc", `127.0.0.1:${rpc}`, ...options];
-  const server = { name, url: `http://127.0.0.1:${http}`, stop: () => Promise.resolve() };
-  server.start = async () => {
-    const child = spawn(program, args, { cwd: home, stdio: ["ignore", "pipe", "pipe"] });
-    const end = new Promise(resolve => child.once("exit", resolve));
-    let log = "", hasEnded = false;
-    for (const stream of [child.stdout, child.stderr]) stream.on("data", text => log = (log + text).slice(-4000));
-    end.then(() => hasEnded = true);
-    server.stop = () => {
-      child.kill("SIGKILL");
-      return end;
-    };
-    await until(() => hasEnded || fetch(server.url).then(() => true, () => false));
-    assert.ok(!hasEnded, `${name} has ended: ${log}`);
+// Follows a new process of a server, and waits until it listens.
+async function watch(server, child) {
+  const end = new Promise(resolve => child.once("exit", resolve));
+  let hasEnded = false;
+  server.log = "";
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", text => server.log = (server.log + text).slice(-16_000));
+  end.then(() => hasEnded = true);
+  server.stop = () => {
+    child.kill("SIGKILL");
+    return end;
   };
-  return server;
+  await until(() => hasEnded || fetch(server.url).then(() => true, () => false));
+  assert.ok(!hasEnded, `${server.name} has ended: ${server.log}`);
 }
 
 // Asks again and again, for a minute.

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { checkAccess, checkWidth, folder, Looks, picture, says, withCluster, withPage } from "./support.mjs";
+import { checkAccess, checkWidth, enterToken, folder, Looks, picture, says, withCluster, withPage } from "./support.mjs";
 
 const Admin = "admin-admin-admin-admin";
 
@@ -73,11 +73,11 @@ test("Variables are shown and edited", t => withCluster(1, async ([server]) => {
 
     await page.locator("#variable-delete").press("Enter");
     await put(server, "app/db", { user: "root" });
+    await says(page, "question-change", "This has changed");
     await page.locator("#question-yes").press("Enter");
-    await says(page, "question-error", "Not deleted: the variable was changed elsewhere.");
-    await page.keyboard.press("Escape");
     await shows(page, "root");
-    await page.locator("#variable-delete").press("Enter");
+    assert.deepEqual(await itemsOf(server, "app/db"), { user: "root" });
+    await page.locator("#question-read").press("Space");
     await page.locator("#question-yes").press("Enter");
     await lists(page);
     assert.equal(await page.evaluate(() => document.activeElement.id), "prefix");
@@ -167,8 +167,7 @@ test("The page offers only what its token may do with each variable", async () =
     const offered = async () => (await page.locator("#variable .bottom button:visible").allTextContents()).join();
     await Promise.all(["hidden", "own", "read"].map(path => put(server, path, { a: path })));
     await send(server, "PUT", "seen?lock-acquire", { Lock: { TTL: "1h" } });
-    await page.fill("#token", "team-team-team-team");
-    await page.keyboard.press("Enter");
+    await enterToken(page, "team-team-team-team");
     await lists(page, "own", "read", "seen");
     await choose(page, "read");
     await shows(page, "read");

@@ -1,60 +1,46 @@
-// What an action costs the cluster, shown before it is done. Pure functions.
+// What an action costs the cluster, shown before it is done. Pure functions. The verdict has the costs of a change of membership.
 
-import { count, millisecondsOf, shortListText } from "./words.js";
+import { count, millisecondsOf, obstacleText, shortListText } from "./words.js";
 
 // The default of LastContactThreshold.
 const UsualContact = 200;
 
-const votersOf = now => now.Servers.filter(server => server.Votes);
-const healthyOf = voters => voters.filter(server => !server.IsFailing).length;
-const toleranceOf = (voters, healthy) => healthy - Math.floor(voters / 2) - 1;
-const survives = tolerance => tolerance === 0 ? "survives no further failure" : `survives ${count(tolerance, "more failure")}`;
-
-export function costOfRemoval(now, server) {
-  const voters = votersOf(now), left = voters.filter(other => other.Id !== server.Id);
-  const before = toleranceOf(voters.length, healthyOf(voters)), after = toleranceOf(left.length, healthyOf(left));
-  const costs = [...now.Verdict?.Precautions ?? []];
-  if (!server.Votes) {
-    costs.push(`${server.Name} is not a voter: removing it does not change the failure tolerance.`);
-  } else if (left.length === 0) {
-    costs.push(`${server.Name} is the only voter: it cannot be removed.`);
-  } else if (after < 0) {
-    costs.push(`${server.Name} is a voter. Without it too few healthy voters are left, and the cluster stops.`);
-  } else {
-    costs.push(`${server.Name} is a voter. Without it the cluster ${survives(after)}${after === before ? ", as before" : ""}.`);
+// The costs of an action on a server, or its obstacle.
+function about(now, { Id, Name }, describe) {
+  const server = now.Servers.find(other => other.Id === Id);
+  if (now.Obstacle) {
+    return { obstacle: obstacleText(now) };
   }
-  if (server.Id === now.Leader && left.length > 0) {
-    costs.push(`${server.Name} is the leader. Writes pause for about a second, until another is elected.`);
+  if (!now.IsReported) {
+    return { obstacle: "No leader reports the health of the servers, so the consequences are not known." };
   }
-  if (server.Answers) {
-    costs.push(`${server.Name} keeps running outside the cluster. "raftsim server leave" removes and stops it.`);
-  }
-  return costs;
+  return server ? describe(server) : { obstacle: `${Name} is no longer in the cluster.` };
 }
 
-export function costOfTransfer(now, server) {
+export const costOfRemoval = (now, chosen) =>
+  about(now, chosen, server => ({ costs: [...now.Verdict.Precautions, ...server.RemovalCosts] }));
+
+export const costOfTransfer = (now, chosen) => about(now, chosen, server => {
+  if (server.Id === now.Leader) {
+    return { obstacle: `${server.Name} is the leader already.` };
+  }
+  if (!server.Votes || !server.Answers) {
+    return { obstacle: `${server.Name} cannot take over: it ${server.Votes ? "does not respond" : "has no vote"}.` };
+  }
   const leader = now.Servers.find(other => other.Id === now.Leader);
   const costs = [`Writes pause briefly while ${server.Name} takes over${leader ? ` from ${leader.Name}` : ""}.`];
   if (server.IsFailing) {
     costs.push(`${server.Name} is unhealthy: it may not be able to take over. In that case nothing changes.`);
   }
-  return costs;
-}
+  return { costs };
+});
 
 export function costOfJoin(now, address) {
-  const voters = votersOf(now);
-  if (voters.length === 0) {
-    return [`${now.Server} joins the cluster of ${address} and receives its state.`];
+  const member = now.Servers.find(server => server.Address === address);
+  if (now.Obstacle) {
+    return { obstacle: obstacleText(now) };
   }
-  const healthy = healthyOf(voters), before = toleranceOf(voters.length, healthy);
-  const after = toleranceOf(voters.length + 1, healthy + 1);
-  const outcome = ` With ${voters.length + 1} voters the cluster ${survives(Math.max(0, after))}`
-    + `${after === before ? ", as before" : ""}.`;
-  return [
-    `The server at ${address} joins as a non-voter and receives a copy of all data.`,
-    `Autopilot promotes it once it has been healthy for ${now.Settings?.ServerStabilizationTime ?? "a while"}.`
-      + (now.IsReported ? outcome : ""),
-  ];
+  return { costs: member ? [`${member.Name} is a member at this address already: no voter is added.`] : now.Verdict.JoinCosts };
 }
 
 // Longer than this, waiting for a vote leaves a cluster without a spare for a noticeable time.
@@ -76,16 +62,20 @@ const Switches = {
     "Upgrades use the version in each server's tags. The set of voters may change."],
 };
 
-/** Empty if the change costs nothing: it only makes autopilot a little more patient. */
-export function costOfSettings(now, before, after) {
-  const costs = costOfStrictness(now, before, after);
+/**
+ * Empty if the change costs nothing: it only makes autopilot a little more patient. The times of contact differ with every
+ * report, so they are those of `first`, the state in which the user chose to save.
+ */
+export function costOfSettings(now, before, after, first = now) {
+  const costs = costOfStrictness(first, before, after);
   const [waited, waits] = [before, after].map(settings => millisecondsOf(settings.ServerStabilizationTime));
   if (waits < waited) {
     costs.push(`A server is promoted after being healthy for only ${after.ServerStabilizationTime}, even if it fails often.`);
   } else if (waits > waited && waits > StabilizationLong) {
     costs.push(`A new or returning server waits ${after.ServerStabilizationTime} to be promoted, even if a voter is down.`);
   }
-  const voters = votersOf(now).length, [kept, keeps] = [before, after].map(settings => Number(settings.MinQuorum));
+  const voters = now.Servers.filter(server => server.Votes).length;
+  const [kept, keeps] = [before, after].map(settings => Number(settings.MinQuorum));
   if (keeps < kept) {
     costs.push(`Cleanup may leave fewer than ${count(kept, "voter")}, and the cluster then survives fewer failures.`);
   } else if (voters > 1 && kept < voters && voters <= keeps) {
@@ -102,7 +92,7 @@ function costOfStrictness(now, before, after) {
     const late = followers.filter(server => server.Contact > silence).map(server => server.Name);
     costs.push(`A server that has not heard from the leader for ${after.LastContactThreshold} counts as unhealthy, `
       + "even if it is running. "
-      + (late.length > 0 ? `That would now be true of ${shortListText(late)}.` : `The default is ${UsualContact}ms.`));
+      + (late.length > 0 ? `That was true of ${shortListText(late)} when you chose Save.` : `The default is ${UsualContact}ms.`));
   }
   if (Number(after.MaxTrailingLogs) < Number(before.MaxTrailingLogs)) {
     costs.push(`A server that is more than ${after.MaxTrailingLogs} log entries behind is unhealthy, even if it is running.`);

@@ -27,6 +27,18 @@ export function show(element, isShown) {
   element.hidden = !isShown;
 }
 
+/** A button that is not enabled ignores clicks. Unlike a disabled one, it keeps the focus. */
+export function enable(button, isEnabled) {
+  button.setAttribute("aria-disabled", !isEnabled);
+}
+
+addEventListener("click", event => {
+  if (event.target.closest("[aria-disabled=true]")) {
+    event.preventDefault();
+    event.stopPropagation();
+  }
+}, { capture: true });
+
 /** Makes these the children of an element. The one with the focus is not moved, because it would lose it. */
 export function arrange(parent, children) {
   const wanted = new Set(children);

@@ -1,15 +1,16 @@
 // The open variable. It follows the cluster until the user edits it. A write succeeds only if the variable is as the user saw it.
 
-import { blame, byId, make, say, show } from "./dom.js";
+import { blame, byId, enable, make, say, show } from "./dom.js";
 import { addItem, allowItems, loadItems, pairsOf, readItems, shownText } from "./items.js";
-import { confirm } from "./question.js";
+import { confirm, showQuestion } from "./question.js";
 import { change } from "./store.js";
-import { clockText, lacksText, listText, whyNoPath } from "./words.js";
+import { clockText, lacksText, listText, obstacleText, whyNoPath } from "./words.js";
 
 // `path` is empty for a variable that is not saved yet. The fields began as `base`, and the cluster has `current`; both are null
 // for a variable that does not exist. `rights` is null until the variable has been read.
 let open = null;
 let isSaving = false;
+let isReachable = true;
 let changed = null;
 
 const isSame = (items, other) => JSON.stringify(pairsOf(items)) === JSON.stringify(pairsOf(other));
@@ -46,7 +47,8 @@ function leave(next) {
     changed();
   };
   if (isEdited()) {
-    confirm("Discard your changes?", [`The changes to ${typedPath() || "the new variable"} are not saved.`], "Discard", () => {
+    const costs = [`The changes to ${typedPath() || "the new variable"} are not saved.`];
+    confirm(() => ({ title: "Discard your changes?", costs }), "Discard", () => {
       byId("question").close();
       proceed();
     });
@@ -55,11 +57,41 @@ function leave(next) {
   }
 }
 
-function close() {
+function clear() {
   open = null;
   loadItems({});
   update();
+}
+
+function close() {
+  clear();
   byId("prefix").focus();
+}
+
+/** Closes the variable without asking. */
+export function discardVariable() {
+  if (open !== null) {
+    clear();
+    changed();
+  }
+}
+
+/** Closes the variable and calls `next`. Asks first if that would discard what the user has typed. */
+export function closeVariable(next) {
+  if (open === null) {
+    next();
+  } else {
+    leave(() => {
+      clear();
+      next();
+    });
+  }
+}
+
+/** Offers changes only while a server can take them. */
+export function setReachable(isSo) {
+  isReachable = isSo;
+  update();
 }
 
 /** Takes the variable as the cluster has it now. */
@@ -69,7 +101,9 @@ export function takeVariable(variable, rights) {
   }
   const isChanged = variable?.ModifyIndex !== open.base?.ModifyIndex || !isSame(variable?.Items, open.base?.Items);
   Object.assign(open, { current: variable, rights });
-  if (isChanged && !isEdited()) {
+
+  // What was typed has the secrets, too, so it goes with the permission to read them.
+  if (!rights.MayRead || (isChanged && !isEdited())) {
     loadItems(variable?.Items);
     open.base = variable;
 
@@ -107,7 +141,7 @@ function update() {
   if (open === null) {
     return;
   }
-  const { path, current, rights } = open, lock = current?.Lock;
+  const { path, current, rights } = open, lock = current?.Lock, canSend = isReachable && !isSaving;
   const hasFields = !path || isEdited() || current?.Items !== undefined, mayWrite = hasFields && rights.MayWrite;
   say(byId("variable-title"), path || "New variable");
   say(byId("variable-facts"), factsText(open));
@@ -116,17 +150,17 @@ function update() {
   show(byId("path-field"), !path);
   show(byId("items"), hasFields);
   allowItems(mayWrite);
-  offer("variable-save", mayWrite, !isSaving && (!path || (isEdited() && !lock)));
+  offer("variable-save", mayWrite, canSend && (!path || (isEdited() && !lock)));
   offer("variable-undo", path !== "" && (mayWrite || isEdited()), !isSaving && isEdited());
-  offer("variable-delete", path !== "" && current !== null && rights.MayDestroy, !isSaving && !lock);
-  offer("overwrite", mayWrite, !isSaving && !lock);
+  offer("variable-delete", path !== "" && current !== null && rights.MayDestroy, canSend && !lock);
+  offer("overwrite", mayWrite, canSend && !lock);
   showConflict(current);
+  showQuestion();
 }
 
-// A disabled button would lose the focus.
 function offer(id, isShown, isEnabled) {
   show(byId(id), isShown);
-  byId(id).setAttribute("aria-disabled", !isEnabled);
+  enable(byId(id), isEnabled);
 }
 
 function showConflict(current) {
@@ -186,10 +220,22 @@ function conclude(path, { refusal, variable = open.current, error }) {
   }
 }
 
+function costOfDeletion(now, variable) {
+  const { current } = variable;
+  if (now.IsBlind) {
+    return { obstacle: obstacleText(now) };
+  }
+  if (!current || current.Lock) {
+    return { obstacle: current ? "It has been locked." : "It has been deleted." };
+  }
+  return { costs: ["All its keys and values are deleted. This cannot be undone.", factsText(variable)] };
+}
+
 function askToDelete() {
-  const { path, current } = open;
-  confirm(`Delete ${path}?`, ["All its keys and values are deleted. This cannot be undone."], "Delete", async () => {
-    const { refusal, variable, error } = await change(path, current.ModifyIndex, null).catch(thrown => ({ error: thrown }));
+  const chosen = open, { path } = chosen;
+  confirm(now => ({ title: `Delete ${path}?`, ...costOfDeletion(now, chosen) }), "Delete", async () => {
+    const { refusal, variable, error } =
+      await change(path, chosen.current.ModifyIndex, null).catch(thrown => ({ error: thrown }));
     if (variable === null && open?.path === path) {
       byId("question").close();
       close();
@@ -219,9 +265,7 @@ const Buttons = {
 for (const [id, act] of Object.entries(Buttons)) {
   byId(id).addEventListener("click", event => {
     event.preventDefault();
-    if (byId(id).getAttribute("aria-disabled") !== "true") {
-      act();
-    }
+    act();
   });
 }
 

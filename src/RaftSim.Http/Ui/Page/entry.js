@@ -1,7 +1,47 @@
-// Asks for a token, and says why the server has refused the last one.
+// Lets the user enter, change and forget a token, and says why the server has refused the last one.
 
 import { blame, byId, say, show } from "./dom.js";
+import { closeVariable, discardVariable } from "./editor.js";
 import { ask, setToken, token } from "./feed.js";
+
+// Until the server says otherwise, it may need a token.
+let hasTokens = true;
+
+// Whether the form is shown because the server has not accepted the token, and whether the user has asked for it.
+let isNeeded = false;
+let isWanted = false;
+
+function update() {
+  show(byId("entry"), isNeeded || isWanted);
+  say(byId("entry-title"), isNeeded ? "A token is needed" : "Use a token");
+  show(byId("entry-cancel"), !isNeeded);
+  show(byId("change"), hasTokens && !isNeeded);
+  say(byId("change"), token() ? "Change token" : "Enter token");
+  show(byId("forget"), token() !== "");
+}
+
+/** Takes the news that the server shows the cluster, and whether it has tokens at all. */
+export function acceptToken(needsToken) {
+  if (isNeeded) {
+    isWanted = byId("token").value !== "";
+    say(byId("entry-cause"), "");
+    blame(byId("token"), "");
+  }
+  hasTokens = needsToken;
+  isNeeded = false;
+  update();
+}
+
+/** Shows the form while the server fails to check the token. The page goes on asking, because a leader may come. */
+export function askForLocalToken() {
+  if (hasTokens && !isNeeded) {
+    isNeeded = true;
+    say(byId("entry-cause"), "A server that has had no leader since its start cannot check the cluster's tokens. "
+      + "It accepts a management token from its own settings, such as --acl-file.");
+    blame(byId("token"), token() ? "The server could not check this token." : "");
+    update();
+  }
+}
 
 // The API denies all tokens in the same words, but lets each valid one read itself.
 async function whyRefused(refusal) {
@@ -12,28 +52,50 @@ async function whyRefused(refusal) {
   return reply.ok && refusal === "Permission denied" ? "This token lacks the permission operator:read." : refusal;
 }
 
-/** Shows only the form for a token, until one is given. */
+/** Shows only the form for a token. */
 export async function askForToken(refusal) {
   byId("question").close();
-  ["all", "parts", "forget"].forEach(id => show(byId(id), false));
+  discardVariable();
+  ["all", "parts", "outage"].forEach(id => show(byId(id), false));
   document.title = "A token is needed – RaftSim";
   byId("icon").href = "old.svg";
   say(byId("link"), "no access");
   byId("link").className = "link closed";
+  say(byId("entry-cause"), "");
   blame(byId("token"), token() ? await whyRefused(refusal) : "");
-  setToken("");
-  show(byId("entry"), true);
-  byId("token").value = "";
+  isNeeded = true;
+  update();
   byId("token").focus();
-  await new Promise(resolve => {
-    byId("entry-form").onsubmit = event => {
-      event.preventDefault();
-      const secret = byId("token").value.trim();
-      const isSecret = /^[\x21-\x7e]+$/.test(secret);
-      if (blame(byId("token"), isSecret ? "" : "Enter a token's secret: letters, digits and symbols, without spaces")) {
-        setToken(secret);
-        resolve();
-      }
-    };
-  });
 }
+
+// A new page has nothing that was read or typed with the previous token.
+const use = secret => closeVariable(() => {
+  setToken(secret);
+  location.reload();
+});
+
+byId("entry-form").addEventListener("submit", event => {
+  event.preventDefault();
+  const secret = byId("token").value.trim();
+  const isSecret = /^[\x21-\x7e]+$/.test(secret);
+  if (blame(byId("token"), isSecret ? "" : "Enter a token's secret: letters, digits and symbols, without spaces")) {
+    use(secret);
+  }
+});
+
+byId("change").addEventListener("click", () => {
+  isWanted = true;
+  update();
+  byId("token").focus();
+});
+
+byId("entry-cancel").addEventListener("click", () => {
+  isWanted = false;
+  byId("token").value = "";
+  blame(byId("token"), "");
+  update();
+  byId("change").focus();
+});
+
+byId("forget").addEventListener("click", () => use(""));
+update();

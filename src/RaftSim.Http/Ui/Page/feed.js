@@ -43,15 +43,16 @@ export async function ask(method, path, body, signal = AbortSignal.timeout(metho
 }
 
 /**
- * Calls `take` with each message, and `lost` when the connection is lost; then connects again. Ends when the server refuses, with
- * its text. A page in the background only asks now and then: a browser has six connections to a server for all of its tabs.
+ * Calls `take` with each message, and `lost` when the connection is lost, with the text and status of an error; then connects
+ * again. Ends when the server refuses, with its text. A page in the background only asks now and then: a browser has six
+ * connections to a server for all of its tabs.
  */
 export async function follow(take, lost) {
   for (let pause = PauseMin; ;) {
     const isHidden = document.hidden, turned = new AbortController();
     const turn = new Promise(resolve =>
       document.addEventListener("visibilitychange", resolve, { once: true, signal: turned.signal }));
-    const { refusal, isLost, reason } = await read(isHidden, turn, message => {
+    const { refusal, isLost, reason, status } = await read(isHidden, turn, message => {
       pause = PauseMin;
       take(message);
     });
@@ -61,7 +62,7 @@ export async function follow(take, lost) {
     }
     if (document.hidden === isHidden) {
       if (isLost) {
-        lost(reason);
+        lost(reason, status);
       }
       await Promise.race([turn, new Promise(resolve => setTimeout(resolve, isLost ? pause : HiddenPause))]);
       pause = Math.min(pause * 2, PauseMax);
@@ -82,7 +83,7 @@ async function read(isOnce, turn, take) {
       return { refusal: await reply.text() };
     }
     if (reply.status === 500 || reply.status === 429) {
-      return { isLost: true, reason: await reply.text() };
+      return { isLost: true, reason: await reply.text(), status: reply.status };
     }
     if (reply.ok && isOnce) {
       take(await reply.json());

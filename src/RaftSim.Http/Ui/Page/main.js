@@ -3,19 +3,19 @@
 import { showBanner } from "./banner.js";
 import { showCommits } from "./commits.js";
 import { costOfJoin } from "./cost.js";
-import { blame, byId, say, show } from "./dom.js";
-import { askForToken } from "./entry.js";
-import { ask, follow, setToken, token } from "./feed.js";
+import { blame, byId, enable, say, show } from "./dom.js";
+import { acceptToken, askForLocalToken, askForToken } from "./entry.js";
+import { ask, follow } from "./feed.js";
 import { onlyCurrent } from "./known.js";
 import { openLab } from "./lab.js";
 import { steadily } from "./order.js";
 import { showEvents, showHour, tickEvents } from "./past.js";
-import { confirm } from "./question.js";
+import { confirm, showQuestion } from "./question.js";
 import { showServers } from "./servers.js";
 import { showSettings } from "./settings.js";
 import { showUpgrade } from "./upgrade.js";
 import { showVariables } from "./variables.js";
-import { compareNames, lacksText, whyNoAddress } from "./words.js";
+import { compareNames, lacksText, obstacleText, whyNoAddress } from "./words.js";
 
 let access = { NeedsToken: false, MayConfigure: false, MayManage: false, MayJoin: false };
 let now = null;
@@ -46,6 +46,7 @@ function take(message) {
     [now.Servers, now.Gone].forEach(servers => servers.sort((a, b) => compareNames(a.Name, b.Name)));
     receivedAt = performance.now();
     lost = null;
+    acceptToken(access.NeedsToken);
   }
   isPastNew ||= message.Past !== undefined;
   if (message.Now) {
@@ -57,17 +58,17 @@ function showAll() {
   if (!now) {
     return;
   }
-  show(byId("entry"), false);
+  show(byId("outage"), false);
   show(byId("all"), true);
   show(byId("parts"), true);
   say(byId("name"), now.Server);
   say(byId("engine"), `engine ${now.Engine}`);
   show(byId("engine"), Boolean(now.Engine));
-  show(byId("forget"), access.NeedsToken && token() !== "");
   const view = current();
   show(byId("join"), !view.IsBlind);
   byId("address").disabled = byId("join-button").disabled = !access.MayJoin;
-  say(byId("join-rights"), access.MayJoin ? "" : lacksText("join servers", "agent:write"));
+  enable(byId("join-button"), !view.Obstacle);
+  say(byId("join-rights"), access.MayJoin ? obstacleText(view) : lacksText("join servers", "agent:write"));
   showSettings(view, access.MayConfigure);
   showUpgrade(view);
   showVariables(view, access);
@@ -94,28 +95,33 @@ function showPresent() {
   say(byId("tolerance"), String(view.FailureTolerance ?? "–"));
   say(byId("term"), view.IsBlind ? "–" : String(view.Term));
   showServers(view, time(), access);
+  showQuestion(view);
   showCommits(view.Commits);
   show(byId("hour"), !view.IsRemoved);
   showHour(past.States, time(), lost ? now.Time : time());
   tickEvents(time());
 }
 
-async function run() {
-  for (;;) {
-    const refusal = await follow(take, reason => {
-      lost = now && { since: lost?.since ?? time(), reason };
-      say(byId("link"), reason ? `not live: ${reason}` : "not live");
-      showAll();
-    });
-    now = null;
-    await askForToken(refusal);
+function lose(reason, status) {
+  // A server that cannot check a token fails with this status.
+  if (status === 500) {
+    askForLocalToken();
+  }
+  if (now) {
+    lost = { since: lost?.since ?? time(), reason };
+    showAll();
+  } else {
+    say(byId("link"), "not live");
+    say(byId("outage"), `${reason ? `The server replies: ${reason}` : "The server does not respond"}\nThis page keeps trying.`);
+    show(byId("outage"), true);
   }
 }
 
-byId("forget").addEventListener("click", () => {
-  setToken("");
-  location.reload();
-});
+async function run() {
+  const refusal = await follow(take, lose);
+  now = null;
+  await askForToken(refusal);
+}
 
 byId("join-form").addEventListener("submit", event => {
   event.preventDefault();
@@ -124,7 +130,7 @@ byId("join-form").addEventListener("submit", event => {
     input.focus();
     return;
   }
-  confirm(`Join ${address}?`, costOfJoin(current(), address), "Join", async () => {
+  confirm(view => ({ title: `Join ${address}?`, ...costOfJoin(view, address) }), "Join", async () => {
     const reply = await ask("PUT", `../v1/agent/join?address=${encodeURIComponent(address)}`);
     const problem = reply.ok ? JSON.parse(reply.text).error : reply.text;
     input.value = problem ? input.value : "";

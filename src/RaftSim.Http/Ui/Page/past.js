@@ -104,7 +104,7 @@ export function showEvents(past, now, region) {
     make("span", { className: "kind", textContent: Kinds[event.Kind] ?? event.Kind }),
     make("span", { className: "text", textContent: event.Text }))));
   if (events.length === 0) {
-    byId("events").append(make("li", { textContent: "Nothing in the last hour." }));
+    byId("events").append(make("li", { className: "none", textContent: "Nothing in the last hour." }));
   }
   show(byId("more"), events.length > Few);
   say(byId("more"), isAll ? "Show fewer" : `Show all ${events.length}`);

@@ -1,12 +1,14 @@
 // The list of servers. Rows stay the same elements, so that focus and selection survive each update.
 
 import { costOfRemoval, costOfTransfer } from "./cost.js";
-import { arrange, byId, make, say, show } from "./dom.js";
+import { arrange, byId, enable, make, say, show } from "./dom.js";
 import { ask } from "./feed.js";
 import { canAddServer, labActions, labOf, pageOf } from "./lab.js";
 import { inOrder } from "./order.js";
 import { confirm, inform, informOfFailure } from "./question.js";
-import { clockText, count, groupsOf, lacksText, plainText, shortListText, spansText, spanText } from "./words.js";
+import {
+  clockText, count, groupsOf, lacksText, obstacleText, plainText, shortListText, spansText, spanText,
+} from "./words.js";
 
 const Columns = ["Server", "Health", "Vote", "Zone", "Version", "Log", "Contact", "Actions"];
 const rows = new Map();
@@ -22,7 +24,7 @@ function makeRow(id) {
   const element = make("div", { role: "row", className: "row" }, ...cells);
   const [name, health, vote, zone, version, log, contact, actions] = cells;
   const row = { element, id, vote, zone, log, contact,
-    release: make("div"), custom: make("div", { className: "small" }), code: make("div", { className: "small" }),
+    release: make("span"), custom: make("div", { className: "small" }), code: make("div", { className: "small" }),
     name: make("a", { className: "name" }),
     badge: make("span", { className: "badge" }), here: make("span", { className: "here" }),
     address: make("span", { className: "small address" }), state: make("span", { className: "state" }),
@@ -39,7 +41,7 @@ function makeRow(id) {
 }
 
 function fill(row, server, now, time, access) {
-  const isLeader = server.Id === now.Leader, isKnown = now.IsReported;
+  const isLeader = server.Id === now.Leader, canAct = now.IsReported && !now.Obstacle;
   row.element.classList.toggle("ill", server.IsFailing);
   say(row.name, server.Name);
   const page = pageOf(server.Name);
@@ -59,22 +61,27 @@ function fill(row, server, now, time, access) {
   say(row.code, server.IsOutside ? "" : `CodeVersion ${server.CodeVersion ?? "unknown"}`);
   say(row.log, logText(server, now));
   say(row.contact, isLeader ? "" : contactText(server));
-  offer(row.lead, access.MayManage && !isLeader && server.Votes && server.Answers && isKnown);
-  offer(row.check, server.Answers && isKnown);
+  offer(row.lead, access.MayManage && !isLeader && server.Votes && server.Answers && canAct);
+  offer(row.check, server.Answers && canAct);
   row.check.setAttribute("aria-label", `Safe to stop? ${server.Name}`);
-  row.check.onclick = () => checkStop(server, now);
-  offer(row.remove, access.MayManage && isKnown && !server.IsOutside);
+  row.check.onclick = () => checkStop(server);
+  offer(row.remove, access.MayManage && canAct && !server.IsOutside);
   row.lead.setAttribute("aria-label", `Make leader: ${server.Name}`);
   row.remove.setAttribute("aria-label", `Remove… ${server.Name}`);
-  const lead = `Make ${server.Name} the leader`;
-  row.lead.onclick = () => confirm(`${lead}?`, costOfTransfer(now, server), lead,
+  const lead = `Make ${server.Name} the leader`, remove = `Remove ${server.Name}`;
+  row.lead.onclick = () => confirm(view => ({ title: `${lead}?`, ...costOfTransfer(view, server) }), lead,
     () => send("PUT", `../v1/operator/raft/transfer-leadership?id=${encodeURIComponent(server.Id)}`));
-  row.remove.onclick = () => confirm(`Remove ${server.Name}?`, costOfRemoval(now, server), `Remove ${server.Name}`,
+  row.remove.onclick = () => confirm(view => ({ title: `${remove}?`, ...costOfRemoval(view, server) }), remove,
     () => send("DELETE", `../v1/operator/raft/peer?id=${encodeURIComponent(server.Id)}`));
-  labActions(row.lab, server.Name, access.MayConfigure);
+  labActions(row.lab, server.Name, access.MayConfigure && !now.IsLost);
 }
 
-async function checkStop(server, now) {
+// What the answer of a check depends on.
+const basisOf = now => JSON.stringify(
+  [now.Leader, now.Obstacle, now.Verdict?.Precautions, now.Servers.map(server => [server.Id, server.Votes, server.IsFailing])]);
+
+// The check is not repeated by itself: each one makes the leader treat the server as stopping, which fails the checks of others.
+async function checkStop(server) {
   const reply = await ask("GET", `../v1/operator/safe-to-stop?server=${encodeURIComponent(server.Id)}`);
   const verdict = reply.json?.Verdict;
   if (byId("question").open) {
@@ -84,7 +91,14 @@ async function checkStop(server, now) {
     const title = verdict === "NoWorse"
       ? `Stopping ${server.Name} makes nothing worse`
       : `${server.Name} is ${reply.json.SafeToStop ? "safe" : "not safe"} to stop now`;
-    inform(title, [`${plainText(reply.json.Reason, now.Region)}.`, ...now.Verdict?.Precautions ?? []]);
+    let basis = null, isOutdated = false;
+    inform(now => {
+      basis ??= basisOf(now);
+      isOutdated ||= basis !== basisOf(now);
+      return isOutdated
+        ? { title: `Check again whether ${server.Name} is safe to stop`, obstacle: "The cluster has changed since the check." }
+        : { title, costs: [`${plainText(reply.json.Reason, now.Region)}.`, ...now.Verdict?.Precautions ?? []] };
+    });
   } else {
     informOfFailure(`Could not check whether ${server.Name} is safe to stop`, reply.text);
   }
@@ -92,6 +106,7 @@ async function checkStop(server, now) {
 
 // A button that has the focus, or gets it back from an open question, stays while an election is under way.
 function offer(button, isOffered) {
+  enable(button, isOffered);
   if (isOffered || (button !== document.activeElement && !byId("question").open)) {
     show(button, isOffered);
   }
@@ -156,8 +171,11 @@ export function showServers(now, time, access) {
     Health: now.IsBlind ? "unknown" : "not in the cluster", Outlook: "", NonVoterReason: "", Zone: "", Version: "",
     UpgradeVersion: "", Contact: null, LastIndex: null, IsOutside: true, IsHalted: server.State !== "running" }));
   const all = inOrder([...now.Servers, ...outside], server => server.IsFailing ? 0 : server.IsHalted ? 1 : 2);
-  for (const id of rows.keys()) {
+  for (const [id, row] of rows) {
     if (!all.some(server => server.Id === id)) {
+      if (row.element.contains(document.activeElement)) {
+        byId("servers").focus();
+      }
       rows.delete(id);
     }
   }
@@ -174,7 +192,8 @@ export function showServers(now, time, access) {
   table.classList.toggle("acts", access.MayManage || labOf().length > 0);
   say(byId("as-of"), asOfText(now, time));
   say(byId("servers-rights"), rightsText(access));
-  show(byId("add"), access.MayConfigure && canAddServer());
+  show(byId("add"), access.MayConfigure && !now.IsLost && canAddServer());
+  say(byId("servers-obstacle"), obstacleText(now));
   say(byId("gone"), goneText(now, time));
   say(byId("zones"), zonesText(now));
 }

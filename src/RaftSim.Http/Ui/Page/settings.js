@@ -2,10 +2,10 @@
 // user must choose between the two. A write succeeds only if the settings are as the page has shown them.
 
 import { costOfSettings } from "./cost.js";
-import { blame, byId, make, say, show } from "./dom.js";
+import { blame, byId, enable, make, say, show } from "./dom.js";
 import { ask } from "./feed.js";
 import { confirm } from "./question.js";
-import { lacksText, nanosecondsOf, whyNoDuration, whyNoNumber } from "./words.js";
+import { lacksText, nanosecondsOf, obstacleText, whyNoDuration, whyNoNumber } from "./words.js";
 
 // `whyNot` validates what was entered. For valid entries, `value` is the same for all spellings, and `json` is sent.
 const duration = mayBeZero => ({ whyNot: text => whyNoDuration(text, mayBeZero), value: nanosecondsOf, json: JSON.stringify });
@@ -54,11 +54,12 @@ function makeField(field) {
     input.focus();
     tell("");
   } });
+
+  // A field is validated on saving. An error that appeared on leaving it would move the target of the click that leaves it.
   input.addEventListener("input", () => {
     blame(input, "");
     tell("");
   });
-  input.addEventListener("change", () => blame(input, kind.whyNot(entered(field))));
   return make("div", { className: isSwitch ? "field check" : "field" }, ...isSwitch ? [input, label] : [label, input],
     make("p", { id: `${name}-error`, className: "error" }),
     make("div", { id: `${name}-conflict`, className: "conflict" }, make("p", { id: `${name}-theirs`, role: "alert" }),
@@ -108,8 +109,9 @@ function update() {
     show(byId(`${field.name}-conflict`), text !== "");
     say(byId(`${field.name}-theirs`), text);
   }
-  byId("undo").disabled = !Fields.some(isEdited);
-  byId("save").disabled = byId("undo").disabled || isSaving || known.ModifyIndex === undefined;
+  const hasEdits = Fields.some(isEdited);
+  enable(byId("undo"), hasEdits);
+  enable(byId("save"), hasEdits && !isSaving && known.ModifyIndex !== undefined && !cluster.Obstacle);
 }
 
 function tell(text, isError = false) {
@@ -133,12 +135,16 @@ function submit() {
 
   // The index is taken now, so that a change during the question is not overwritten.
   const values = Object.fromEntries(Fields.map(field => [field.name, entered(field)])), index = known.ModifyIndex;
-  const costs = costOfSettings(cluster, known, values);
-  if (costs.length === 0) {
+  const before = known, first = cluster;
+  const describe = now => ({
+    title: "Save the settings?", costs: costOfSettings(now, before, values, first),
+    obstacle: obstacleText(now) || (known.ModifyIndex === index ? "" : "The settings were changed elsewhere. Check them first."),
+  });
+  if (describe(cluster).costs.length === 0) {
     write(values, index);
   } else {
     // The form shows how it went.
-    confirm("Save the settings?", costs, "Save", async () => {
+    confirm(describe, "Save", async () => {
       byId("question").close();
       await write(values, index);
     });
@@ -183,9 +189,14 @@ export function showSettings(now, mayChange) {
   if (isNew) {
     take(settings);
   }
+
+  // A value that can be neither saved nor undone would look like the cluster's.
+  if (!mayChange) {
+    Fields.forEach(load);
+  }
   update();
   Fields.forEach(({ name }) => byId(name).disabled = !mayChange);
   show(byId("settings-buttons"), mayChange);
   say(byId("settings-notice"), !mayChange ? lacksText("change the settings", "operator:write")
-    : now.IsBlind ? "These values may be outdated." : "");
+    : `${now.IsBlind ? "These values may be outdated. " : ""}${obstacleText(now)}`);
 }

@@ -1,9 +1,8 @@
 // The list of variables. It is read again whenever the server has applied more of the log. A blocking query would hold a second
 // connection, and a browser has only six to a server for all of its tabs.
 
-import { arrange, byId, make, say, show } from "./dom.js";
-import { onChange, opened, openVariable, takeVariable } from "./editor.js";
-import { token } from "./feed.js";
+import { arrange, byId, enable, make, say, show } from "./dom.js";
+import { onChange, opened, openVariable, setReachable, takeVariable } from "./editor.js";
 import { list, read, rightsOf, setRoot } from "./store.js";
 import { clockText, lacksText } from "./words.js";
 
@@ -27,7 +26,9 @@ const prefix = () => byId("prefix").value.trim();
 export function showVariables(now, access) {
   [byId("variables"), byId("to-variables")].forEach(element => show(element, Boolean(access.Variables)));
   say(byId("variables-stale"), now.Leader ? "" : "may be outdated: no leader is known");
-  const state = JSON.stringify([now.Id, now.Applied, now.Leader, access, token()]);
+  enable(byId("variable-new"), !now.IsBlind);
+  setReachable(!now.IsBlind);
+  const state = JSON.stringify([now.Id, now.Applied, now.Leader, access]);
   if (access.Variables && state !== seen && reading === null) {
     setRoot(access.Variables);
     [seen, isStale, isRestricted] = [state, !now.Leader, !access.MayManage];
@@ -89,8 +90,8 @@ function showPage(page, rights) {
   say(byId("variables-rights"), rights.MayCreate ? "" : lacksText("create variables", "variables:write"));
   show(byId("pages"), tokens.length > 1 || next !== null);
   say(byId("page-number"), `page ${tokens.length}`);
-  byId("page-back").setAttribute("aria-disabled", tokens.length === 1);
-  byId("page-next").setAttribute("aria-disabled", next === null);
+  enable(byId("page-back"), tokens.length > 1);
+  enable(byId("page-next"), next !== null);
 }
 
 function turn(to) {

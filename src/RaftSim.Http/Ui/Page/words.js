@@ -59,6 +59,9 @@ export const plainText = (text, region) => text.replaceAll(`.${region}`, "");
 export const lacksText = (action, ...permissions) =>
   `This token may not ${action}: that needs the permission${permissions.length > 1 ? "s" : ""} ${listText(permissions)}.`;
 
+/** Says why the page's server carries out no action; empty if it does. */
+export const obstacleText = ({ Obstacle }) => Obstacle && `${Obstacle}, so use the page of another server to change the cluster.`;
+
 const Nanoseconds = { ns: 1, us: 1e3, µs: 1e3, μs: 1e3, ms: 1e6, s: 1e9, m: 60e9, h: 3_600e9 };
 
 /** The exact length of a valid duration as Go writes it; null if it has a fraction of a nanosecond. */
