@@ -1,0 +1,30 @@
+using System.Buffers;
+using RaftSim.Server;
+
+namespace BrowserHost;
+
+/// <summary>Counts its commands. It has no snapshots, so only an operator can skip a command that throws.</summary>
+internal sealed class Counter : IStateMachine
+{
+    /// <summary>The command that throws.</summary>
+    public const byte Poison = 13;
+
+    private ulong _count;
+
+    /// <inheritdoc/>
+    public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
+    {
+        if (entry.Payload.Span is [Poison])
+        {
+            throw new InvalidOperationException("The command is poison.");
+        }
+
+        Interlocked.Increment(ref _count);
+    }
+
+    /// <inheritdoc/>
+    public ulong? GetStateChecksum() => Interlocked.Read(ref _count);
+
+    /// <summary>Changes the count on this server only.</summary>
+    public void Drift() => Interlocked.Add(ref _count, 1_000);
+}

@@ -1,0 +1,19 @@
+// A program that serves the web UI under a path prefix. Unlike raftsim's, its state machine can diverge and throw.
+using BrowserHost;
+using RaftSim.Http;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
+Counter counter = new();
+builder.Services.AddSingleton<IStateMachine>(counter);
+builder.Services.AddRaftServer(builder.Configuration.GetSection("Raft"));
+
+WebApplication app = builder.Build();
+app.MapPost("/count", async (RaftClient raft) => { await raft.ApplyAsync(new byte[] { 1 }); });
+app.MapPost("/poison", async (RaftClient raft) => { await raft.ApplyAsync(new[] { Counter.Poison }); });
+app.MapPost("/drift", counter.Drift);
+RouteGroupBuilder admin = app.MapGroup("/admin/raft");
+admin.MapOperatorApi().AllowAnonymous();
+admin.MapOperatorPage().AllowAnonymous();
+await app.RunAsync();
