@@ -10,6 +10,7 @@ namespace RaftSim.WhatIf.Reports;
 internal sealed class LeaderTracker(SimBackend backend, ReportEventLog log, MemberTracker members)
 {
     private const string Removal = "is no longer a member";
+    private const string Shutdown = "is shutting down";
 
     // A shorter time without a leader is mentioned only at its end.
     private static readonly Duration _shortGap = Duration.Seconds(3);
@@ -18,18 +19,26 @@ internal sealed class LeaderTracker(SimBackend backend, ReportEventLog log, Memb
     private (Duration At, string? Reason)? _loss;
     private (int To, string Reason, Duration At)? _transfer;
     private string? _processEvent;
+    private bool _hasHandedOver;
 
     /// <summary>Records a leadership transfer request. The reason is worded as the end of a sentence.</summary>
     public void OnTransfer(int to, string reason) => _transfer = (to, reason, backend.SinceStart);
 
     /// <summary>Records a stop or restart of the leader's process, which could fall between two polls.</summary>
-    public void OnProcessEvent(int server, string description)
+    public void OnProcessEvent(int server, bool hasStarted)
     {
         if (server == _leader)
         {
-            _processEvent = description;
+            _processEvent = hasStarted ? "has restarted" : Shutdown;
         }
     }
+
+    /// <summary>
+    /// Records that some server has changed its role. If a leader that shuts down gives up its role while it still runs and has
+    /// a majority, it has transferred leadership. At the next poll it may already be down.
+    /// </summary>
+    public void OnRoleChanged() => _hasHandedOver |= _processEvent is Shutdown && _leader is int leader
+        && backend.Leader != leader && backend.IsUp(leader) && members.QuorumMargin(leader) >= 0;
 
     /// <summary>Records the changes since the last poll.</summary>
     public void Poll(int? leader)
@@ -46,6 +55,7 @@ internal sealed class LeaderTracker(SimBackend backend, ReportEventLog log, Memb
             _loss = null;
             _transfer = null;
             _processEvent = null;
+            _hasHandedOver = false;
         }
     }
 
@@ -117,6 +127,7 @@ internal sealed class LeaderTracker(SimBackend backend, ReportEventLog log, Memb
         ServerFault fault = members.FaultOf(member, former);
         return fault switch
         {
+            _ when _hasHandedOver => "transfers leadership before it stops",
             _ when !fault.IsResponsive() => fault.Description(),
             _ when _processEvent is not null => _processEvent,
             _ when members.QuorumMargin(former) < 0 => "has lost contact with a majority",

@@ -120,6 +120,10 @@ internal sealed class ReportRecorder : IScenarioRecorder
         {
             _health.OnEvent(raised);
         }
+        else if (raised.Kind == ServerEventKind.RoleChanged)
+        {
+            _leaders.OnRoleChanged();
+        }
         else if (raised is { Kind: ServerEventKind.Autopilot, Code: (EventAction.TransferLeadership, EventPhase.Issued, _) })
         {
             string reason = Rename(AutopilotRewording.WithoutRegion(raised.Reason!.Text), _backend.NameOf);
@@ -293,7 +297,7 @@ internal sealed class ReportRecorder : IScenarioRecorder
         bool hasStarted = raised.Kind == WorldEventKind.Started;
         if (hasStarted || raised.Kind == WorldEventKind.StopRequested)
         {
-            _leaders.OnProcessEvent(server, hasStarted ? "has restarted" : "is shutting down");
+            _leaders.OnProcessEvent(server, hasStarted);
         }
 
         // The report already mentions a requested stop and a planned restart.

@@ -73,6 +73,10 @@ public sealed class ReportAccuracyTests
 
     [Theory]
     [InlineData("at 1s kill s0", "because s0 is down.")]
+    [InlineData("at 1s stop s0", "because s0 transfers leadership before it stops.")]
+    [InlineData("at 1s upgrade s0 newer", "because s0 transfers leadership before it stops.")]
+    [InlineData("at 1s isolate s0\nat 1s stop s0", "because s0 is shutting down.")]
+    [InlineData("product nomad\nat 1s stop s0", " is down.")]
     [InlineData("at 1s pause s0 9s", "because s0 is paused.")]
     [InlineData("at 1s isolate s0", "because s0 has lost contact with a majority.")]
     [InlineData("at 1s stall-disk s0 9s", "because s0 has a stalled disk.")]
