@@ -90,10 +90,18 @@ internal sealed class Remedies(WhatIfScenario whatIf)
         {
             int total = whatIf.InitialSize + more;
             string plural = more == 1 ? "" : "s";
-            string zones = addsZones ? $", in {Math.Min(ScaleOut.ZonesMin, whatIf.Zones.Length + more)} zones" : "";
+            int moreZones = addsZones ? Math.Min(ScaleOut.ZonesMin - whatIf.Zones.Length, more) : 0;
+            string zones = addsZones ? $", in {whatIf.Zones.Length + moreZones} zones" : "";
+            string sites = (moreZones, whatIf.Zones.Length) switch
+            {
+                (0, _) => "",
+                (1, 1) => ", and a second site",
+                (1, _) => ", and a third site",
+                _ => $", and {moreZones} more sites",
+            };
             return new(
                 $"run {more} more server{plural}, {total} in all{zones}",
-                $"{more} more machine{plural}, to which every write is sent",
+                $"{more} more machine{plural}, to which every write is sent{sites}",
                 arguments => hasClusterSource || before > 0 || addsZones
                     ? arguments.With(OptionNames.MoreServers, $"{before + more}")
                     : arguments.With(OptionNames.Servers, $"{total}"));
