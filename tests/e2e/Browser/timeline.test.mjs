@@ -130,3 +130,35 @@ test("The URL holds the view", () => withPage(`${run}#t=20s&span=2s&hide=votes`,
   assert.deepEqual(await page.evaluate(() => [view.from, view.to]), [19e9, 21e9]);
   assert.deepEqual([await isChecked(page, "votes"), await isChecked(page, "heartbeats")], [false, true]);
 }));
+
+test("The checkboxes follow the URL", () => withPage(`${run}#t=20s&hide=votes&servers=0`, Looks.light, async page => {
+  await page.locator("#readout").filter({ hasText: "in view" }).waitFor();
+  await page.evaluate(() => location.hash = "t=30s&span=2s");
+  await page.locator("#readout").filter({ hasText: "cursor at 30s" }).waitFor();
+  assert.deepEqual(await Promise.all(["votes", "heartbeats", "s1"].map(name => isChecked(page, name))), [true, false, true]);
+}));
+
+test("Enter on a time or on a log index keeps the focus in its list", () => withPage(run, Looks.light, async page => {
+  const next = page.locator("#rows tr.chosen + tr"), text = await next.textContent();
+  await next.locator(".time").press("Enter");
+  await chosen(page).filter({ hasText: text }).waitFor();
+  assert.equal(await page.locator("#rows tr.chosen .time:focus").count(), 1);
+  await page.locator("#standing .entry").first().press("Enter");
+  await page.locator(".side:focus-within #life table").waitFor();
+}));
+
+test("A search scrolls to the lane of the server that it finds", async () => {
+  await writeFile(join(folder, "nine.scenario"), "servers 9\nfor 2s\nat 1s crash s8\n");
+  const { output, code } = await raftsim("simulate", "--scenario", "nine.scenario", "--html", "nine.html");
+  assert.equal(code, 0, output);
+  await withPage(urlOf("nine.html"), { viewport: { width: 1280, height: 600 } }, async page => {
+    // The second search finds the event that is already selected.
+    for (const words of ["s8 crashes", "s8 crashes", "scenario crash s8"]) {
+      await page.evaluate(() => new Promise(requestAnimationFrame));
+      assert.equal(await page.evaluate(() => (stage.scrollTop = 0, isLaneInView(8))), false);
+      await page.getByRole("searchbox").fill(words);
+      await page.keyboard.press("Enter");
+      await page.waitForFunction(() => isLaneInView(8));
+    }
+  });
+});

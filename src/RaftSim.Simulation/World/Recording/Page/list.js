@@ -83,11 +83,16 @@ function step(direction) {
   }
 }
 
+// A report says "becomes the leader" where the timeline says "wins the election".
+const electionSynonyms = change => States[run.changes.state[change]] === "leader"
+  ? "elections elected becomes the new leader"
+  : "elections";
+
 // What a search reads: the text of an event, the name of a message's filter, and the other words for an election.
 function searchText(event) {
   const item = events.item[event], kind = events.kind[event];
   if (kind === OfMessage) return `${eventText(event)} ${Groups[run.messages.group[item]]}`;
-  return kind === OfChange && electionWords(item) ? `${eventText(event)} elections elected` : eventText(event);
+  return kind === OfChange && electionWords(item) ? `${eventText(event)} ${electionSynonyms(item)}` : eventText(event);
 }
 
 // A word may be part of a longer one, unless it is a server's name: s1 is not s10.

@@ -19,10 +19,12 @@ function fillHead() {
   byId("cut").textContent = `This page starts at ${timeText(run.from)}: earlier events are omitted.`;
 }
 
+// The box follows the view, which the address can change, too.
 function addBox(parent, text, colour, isOn, set) {
   const box = document.createElement("input"), name = document.createElement("label");
   box.type = "checkbox";
-  box.checked = isOn;
+  box.checked = isOn();
+  listeners.push(() => box.checked = isOn());
   box.addEventListener("change", () => {
     set(box.checked);
     changed();
@@ -39,10 +41,10 @@ function addBox(parent, text, colour, isOn, set) {
 }
 
 function fillFilters() {
-  Groups.forEach((group, i) => addBox(byId("groups"), group, group, view.groups[i], on => view.groups[i] = on));
-  addBox(byId("groups"), "lost only", "lost", view.lostOnly, on => view.lostOnly = on);
+  Groups.forEach((group, i) => addBox(byId("groups"), group, group, () => view.groups[i], on => view.groups[i] = on));
+  addBox(byId("groups"), "lost only", "lost", () => view.lostOnly, on => view.lostOnly = on);
   for (const { server } of lanes) {
-    addBox(byId("servers"), nameOf(server), "", view.servers[server], on => view.servers[server] = on);
+    addBox(byId("servers"), nameOf(server), "", () => view.servers[server], on => view.servers[server] = on);
   }
 }
 
@@ -112,14 +114,12 @@ function tellView() {
   }, 150);
 }
 
-let told = -1;
-
 function tellChosen() {
-  if (view.chosen === told) return;
-  told = view.chosen;
+  if (!view.isChoiceNew) return;
+  view.isChoiceNew = false;
   if (view.chosen < 0) return;
   showDetails(targetOf(view.chosen));
-  const server = eventServer(view.chosen);
+  const server = laneOf(view.chosen);
   if (server >= 0 && (laneTop(server) < size.top || laneTop(server) + size.lane > size.height)) {
     stage.scrollTop = Math.max(0, server * size.lane - (size.height - size.top) / 2);
   }
@@ -183,10 +183,13 @@ function hearPointer() {
     tip.hidden = true;
     changed();
   });
+  // The wheel alone scrolls the lanes, and then the page. A pinch on a touchpad arrives as the wheel with Ctrl.
   chart.addEventListener("wheel", event => {
+    const isSideways = event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY);
+    if (!isSideways && !event.ctrlKey && !event.metaKey) return;
     event.preventDefault();
     const [x] = place(event), unit = event.deltaMode === 1 ? 16 : 1;
-    if (event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY)) {
+    if (isSideways) {
       return pan((event.shiftKey ? event.deltaY + event.deltaX : event.deltaX) * unit / plotWidth());
     }
     zoom(Math.exp(Math.max(-240, Math.min(240, event.deltaY * unit)) / 240), timeAt(Math.max(x, Gutter)));
@@ -265,9 +268,34 @@ function hearEntries() {
   });
 }
 
-// A time in the report leads to the timeline, which follows the address.
+// A time in the report leads to the timeline, which follows the address. The filters stay, and the keys go on from there.
 function hearLinks() {
-  for (const link of document.querySelectorAll("a")) link.addEventListener("click", () => byId("timeline").scrollIntoView());
+  for (const link of document.querySelectorAll("a")) {
+    link.addEventListener("click", event => {
+      if (event.ctrlKey || event.metaKey || event.shiftKey) return;
+      event.preventDefault();
+      location.hash = [link.hash, ...filterParts()].join("&");
+      // At once, because writeAddress may be due before the browser reports the new address.
+      followAddress();
+      byId("timeline").scrollIntoView();
+      chart.focus();
+    });
+  }
+}
+
+function followAddress() {
+  readAddress();
+  if (view.chosen < 0) showDetails(null);
+}
+
+// The lists are rebuilt when the cursor moves. If that removes the focused button, the focus stays in its section.
+function keepFocus() {
+  let focused = null, section = null;
+  document.addEventListener("focusin", ({ target }) => [focused, section] = [target, target.closest(".below section")]);
+  listeners.push(() => {
+    if (!section || focused.isConnected || document.activeElement !== document.body) return;
+    (section.querySelector("tr.chosen .time") ?? section).focus({ preventScroll: true });
+  });
 }
 
 function recolour() {
@@ -293,8 +321,9 @@ function begin() {
   hearButtons();
   hearEntries();
   hearLinks();
+  keepFocus();
   new ResizeObserver(changed).observe(stage);
-  window.addEventListener("hashchange", readAddress);
+  window.addEventListener("hashchange", followAddress);
   window.matchMedia("(prefers-color-scheme: dark)").addEventListener("change", recolour);
   changed();
 }

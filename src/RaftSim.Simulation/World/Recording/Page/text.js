@@ -144,5 +144,19 @@ function eventServer(event) {
   }
 }
 
+// The server whose lane shows an event. A fault belongs to the world, so that is the first server that it names.
+function laneOf(event) {
+  const item = events.item[event], kind = events.kind[event], server = eventServer(event);
+  if (server >= 0) return server;
+  if (kind === OfStrike) return Array.from(run.strikes.servers[item])[0] ?? -1;
+  if (kind !== OfNote) return -1;
+  const text = run.texts[run.notes.text[item]];
+  // A line of the scenario has the names that its author chose.
+  const servers = run.notes.kind[item] === ByScenario
+    ? text.split(" ").map(word => lanes.findIndex(lane => nameOf(lane.server) === word))
+    : serversIn(text);
+  return servers.find(one => one >= 0) ?? -1;
+}
+
 // The servers that one of the simulator's texts names.
 const serversIn = text => Array.from(text.matchAll(/\bs(\d+)\b/g), match => +match[1]).filter(s => s < run.servers);

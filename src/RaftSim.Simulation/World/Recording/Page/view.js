@@ -3,7 +3,7 @@
 const SpanMin = 2000;
 const view = {
   from: run.from, to: run.end, cursor: run.violation ? run.violation.at : run.from,
-  focus: run.from, chosen: -1, entry: null,
+  focus: run.from, chosen: -1, isChoiceNew: false, entry: null,
   groups: Groups.map(() => true), servers: Array.from({ length: run.servers }, () => true), lostOnly: false,
 };
 const listeners = [];
@@ -85,6 +85,7 @@ function setCursor(time) {
 // Moves to an event, and so that it can be seen.
 function choose(event) {
   view.chosen = event;
+  view.isChoiceNew = true;
   view.entry = null;
   const time = events.t[event];
   setCursor(time);
@@ -103,13 +104,18 @@ function isShownEvent(event) {
   return server < 0 || view.servers[server];
 }
 
-function writeAddress() {
-  const parts = [`t=${timeText(Math.round((view.from + view.to) / 2))}`, `span=${timeText(Math.round(view.to - view.from))}`];
-  parts.push(`cursor=${timeText(Math.round(view.cursor))}`);
-  const hidden = Groups.filter((_, i) => !view.groups[i]).join(",");
+// The parts of the address that hold the filters.
+function filterParts() {
+  const parts = [], hidden = Groups.filter((_, i) => !view.groups[i]).join(",");
   if (hidden !== HiddenAtFirst) parts.push(`hide=${hidden}`);
   if (view.servers.includes(false)) parts.push(`servers=${view.servers.map((on, i) => on ? i : -1).filter(i => i >= 0)}`);
   if (view.lostOnly) parts.push("lost=1");
+  return parts;
+}
+
+function writeAddress() {
+  const parts = [`t=${timeText(Math.round((view.from + view.to) / 2))}`, `span=${timeText(Math.round(view.to - view.from))}`];
+  parts.push(`cursor=${timeText(Math.round(view.cursor))}`, ...filterParts());
   try {
     history.replaceState(null, "", "#" + parts.join("&"));
   } catch {
@@ -124,15 +130,14 @@ function readAddress() {
   const hidden = (given.get("hide") ?? HiddenAtFirst).split(",");
   view.groups = Groups.map(group => !hidden.includes(group));
   view.lostOnly = given.get("lost") === "1";
-  if (given.has("servers")) {
-    const shown = given.get("servers").split(",").map(Number);
-    view.servers = view.servers.map((_, i) => shown.includes(i));
-  }
+  const shown = given.get("servers")?.split(",");
+  view.servers = view.servers.map((_, i) => shown?.includes(String(i)) ?? true);
   const middle = readTime(given.get("t") ?? ""), cursor = readTime(given.get("cursor") ?? "");
   if (Number.isNaN(middle)) {
     showViolation();
     showAll();
   } else {
+    view.chosen = -1;
     const near = parseFloat(given.get("zoom") ?? "");
     const asked = near > 0 ? (run.end - run.from) / near : readTime(given.get("span") ?? "");
     const span = asked > 0 ? asked : view.to - view.from;
