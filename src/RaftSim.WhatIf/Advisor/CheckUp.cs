@@ -59,7 +59,7 @@ internal sealed record CheckUp(WhatIfScenario Cluster, int Tolerance, IReadOnlyL
         _ => $"The cluster fails {Failures.Count} of {Checks.Count(static check => check.Outcome is not null)} scenarios.",
     };
 
-    /// <summary>Runs the scenarios, the remedies for those that fail, and the search for a runbook.</summary>
+    /// <summary>Runs the scenarios, their recoveries and remedies, and the search for a runbook.</summary>
     public static CheckUp Run(IWhatIfInput input, WhatIfScenario cluster, IWhatIfRunner runner)
     {
         ulong[] seed = cluster.Seeds[..1];
@@ -79,6 +79,8 @@ internal sealed record CheckUp(WhatIfScenario Cluster, int Tolerance, IReadOnlyL
         bool hasRunbook = !cluster.Arguments.Has(OptionNames.NoAdvice);
         runner.StepCount = scenarios.Count(static whatIf => whatIf is not null) + (hasRunbook ? Runbook.StepCount : 0);
         checks = [.. checks.Zip(scenarios, (check, whatIf) => whatIf is null ? check : RunCheck(check, whatIf))];
+        checks = Array.ConvertAll(checks, check =>
+            check.Outcome is { Survives: false } lost ? check with { Outcome = lost.WithRecovery(runner) } : check);
         checks = Array.ConvertAll(checks, check =>
             check.Result is Check.Failed ? check with { Outcome = check.Outcome!.WithAdvice(input, runner) } : check);
         RunbookWait[] waits = hasRunbook ? new Runbook(cluster, tolerance, runner).Search() : [];

@@ -36,7 +36,7 @@ internal sealed class RemedySearch(IWhatIfInput input, WhatIfOutcome failed, IWh
             CollectWorking(medians.SelectMany((one, index) => medians.Skip(index + 1).Select(one.And)), PairsMax);
         }
 
-        return new(_working, [.. tried.Select(static kind => kind.Name)], Advice.LastResortFor(failed), runner.IsInterrupted);
+        return new(_working, [.. tried.Select(static kind => kind.Name)], failed.Survives, runner.IsInterrupted);
     }
 
     // Tries the remedies in order, and stops when the given number of them work.

@@ -12,6 +12,20 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
     /// <summary>The remedies; null if none were tried.</summary>
     public Advice? Advice { get; init; }
 
+    /// <summary>How to bring back a lost or weakened cluster; null if there is nothing to say.</summary>
+    public Recovery? Recovery { get; init; }
+
+    /// <summary>The run of the last table of <see cref="Reports"/>. A page draws it, and the recovery continues it.</summary>
+    public RunReport ShownRun => Result.IsWorstUsual ? Result.Usual : Result.Worst;
+
+    /// <summary>How a sentence refers to <see cref="ShownRun"/>.</summary>
+    public string NameOfShownRun => Result switch
+    {
+        { Count: 1 } => $"seed {ShownRun.Seed}",
+        { IsWorstUsual: true } => $"the most common outcome (seed {ShownRun.Seed})",
+        _ => $"the worst run (seed {ShownRun.Seed})",
+    };
+
     /// <summary>
     /// What an undetected server failure would change; null if the cluster has ruled that out, or is lost anyway.
     /// </summary>
@@ -83,6 +97,10 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
         bool mayHideFailure = input.MayMissRecentFailure && outcome.Result.Grade.Level != GradeLevel.Lost;
         return mayHideFailure ? outcome.CheckUndetectedFailures(runner) : outcome;
     }
+
+    /// <summary>Returns the outcome with its recovery, if it needs one.</summary>
+    public WhatIfOutcome WithRecovery(IWhatIfRunner runner) =>
+        IsPartial || WhatIf.Arguments.Has(OptionNames.NoAdvice) ? this : this with { Recovery = Recovery.Of(this, runner) };
 
     /// <summary>Returns the outcome with advice, if it needs any. A loss that the scenario expects needs none.</summary>
     public WhatIfOutcome WithAdvice(IWhatIfInput input, IWhatIfRunner runner)

@@ -48,6 +48,10 @@ internal sealed class MemberTracker(SimBackend backend, ReportEventLog log)
     /// <summary>The servers that were removed and have not rejoined.</summary>
     public IReadOnlyCollection<int> Removed => _removed;
 
+    /// <summary>The members that are down and still have their data, and the removed servers that are down.</summary>
+    public IEnumerable<int> Down => All.Where(member => FaultOf(member, null) == ServerFault.Down)
+        .Select(static member => member.Number).Union(_removed.Where(server => !backend.IsUp(server))).Order();
+
     /// <summary>Returns the member with a number; null if that server is not a member.</summary>
     public TrackedMember? Find(int server)
     {

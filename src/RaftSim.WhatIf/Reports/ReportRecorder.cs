@@ -233,6 +233,7 @@ internal sealed class ReportRecorder : IScenarioRecorder
             LostAt = _outages.LostAt,
             HasDataLoss = _hasLostData,
             Removed = [.. _members.Removed.Select(_backend.NameOf)],
+            Down = [.. _members.Down],
             FinalFaults = faults,
             UndetectedFaults = [.. _health.UndetectedFaults.Select(one => (_backend.NameOf(one.Key), one.Value))],
         };

@@ -89,6 +89,9 @@ internal sealed record RunReport
     /// <summary>The names of the servers that were removed and did not return.</summary>
     internal IReadOnlyList<string> Removed { get; init; } = [];
 
+    /// <summary>The members that are down at the end and still have their data, and the removed servers that are down.</summary>
+    internal IReadOnlyList<int> Down { get; init; } = [];
+
     /// <summary>The members that are faulty at the end.</summary>
     internal IReadOnlyList<(string Name, ServerFault Fault)> FinalFaults { get; init; } = [];
 

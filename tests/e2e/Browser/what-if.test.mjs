@@ -1,4 +1,4 @@
-// The page that `raftsim what-if --html` writes for RaftSim: the result, and below it the timeline of the worst run.
+// The page that `raftsim what-if --html` writes for RaftSim: the result, and below it the timeline of one of its runs.
 
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
@@ -20,7 +20,7 @@ async function ask(name, ...args) {
 // The running servers are s1 to s3, which the simulator numbers 0 to 2.
 before(async () => {
   await withCluster(3, ([{ url }]) => Promise.all([
-    ask("leader", "--from", url, "--stop", "leader", "--duration", "20s", "--seed", "1"),
+    ask("leader", "--from", url, "--stop", "leader", "--duration", "20s", "--seeds", "1..2"),
     ask("lost", "--from", url, "--stop", "2", "--duration", "20s", "--seeds", "1..2"),
   ]));
   await writeFile(join(folder, "names.txt"),
@@ -29,8 +29,10 @@ before(async () => {
 });
 
 const squeeze = text => text.replace(/\s+/g, " ").trim();
-const stoppedLeader = () => /(s\d) stops/.exec(printed.leader)[1];
-const newLeader = () => /End of the run: (s\d) is the leader/.exec(printed.leader)[1];
+// The last table is that of the timeline's run.
+const lastMatch = pattern => Array.from(printed.leader.matchAll(pattern)).at(-1)[1];
+const stoppedLeader = () => lastMatch(/(s\d) stops/g);
+const newLeader = () => lastMatch(/End of the run: (s\d) is the leader/g);
 const nextFrame = page => page.evaluate(() => new Promise(requestAnimationFrame));
 
 // Searches the timeline, and returns the row that it selects: the time, the server and the text.
@@ -53,7 +55,7 @@ const labelsOf = page => page.evaluate(() => {
 for (const name of ["leader", "lost"]) {
   test(`The page shows every line of the terminal: ${name}`, () => withPage(urlOf(name), Looks.light, async page => {
     const shown = squeeze(await page.locator("body").innerText());
-    assert.match(printed[name], name === "lost" ? /\nAssumed\n.*\nAdvice\n/s : /\nAssumed\n/);
+    assert.match(printed[name], name === "lost" ? /\nAssumed\n.*\nRecovery\n.*\nAdvice\n/s : /\nAssumed\n/);
     assert.deepEqual(printed[name].split("\n").map(squeeze).filter(line => !shown.includes(line)), []);
   }));
 }
@@ -96,6 +98,39 @@ test("A time in the report leads to that time on the timeline", () => withPage(u
   await page.getByRole("link", { name: "10s", exact: true }).first().click();
   await page.locator("#readout").filter({ hasText: /^8s to 12s.*cursor at 10s$/ }).waitFor();
   assert.ok((await page.locator("#chart").boundingBox()).y < Looks.light.viewport.height / 2);
+}));
+
+test("Enter on a time keeps the filters, and the keys go on from that time", () =>
+  withPage(urlOf("leader"), Looks.light, async page => {
+    const boxes = ["votes", "heartbeats", "lost only", "s2"].map(name => page.getByRole("checkbox", { name, exact: true }));
+    for (const box of boxes) await box.click();
+    await page.getByRole("link", { name: "10s", exact: true }).first().press("Enter");
+    await page.locator("#readout").filter({ hasText: /^8s to 12s.*cursor at 10s$/ }).waitFor();
+    assert.deepEqual(await Promise.all(boxes.map(box => box.isChecked())), [false, true, true, false]);
+    assert.deepEqual(
+      await page.evaluate(() => [view.groups[0], view.groups[2], view.lostOnly, view.servers[1]]), [false, true, true, false]);
+    await page.keyboard.press("ArrowRight");
+    assert.equal(await page.evaluate(() => view.from), 8.4e9);
+  }));
+
+test("The wheel over the chart scrolls the page; Ctrl zooms", () => withPage(urlOf("leader"), Looks.light, async page => {
+  const span = () => page.evaluate(() => view.to - view.from), whole = await span();
+  await page.locator("#chart").hover();
+  await page.keyboard.down("Control");
+  await page.mouse.wheel(0, -100);
+  await page.keyboard.up("Control");
+  await page.waitForFunction(before => view.to - view.from < before, whole);
+  const zoomed = await span(), top = await page.evaluate(() => scrollY);
+  await page.mouse.wheel(0, -100);
+  await page.waitForFunction(before => scrollY < before, top);
+  assert.equal(await span(), zoomed);
+}));
+
+test("The report and a search agree on the new leader", () => withPage(urlOf("leader"), Looks.light, async page => {
+  assert.match(printed.leader, new RegExp(`because ${stoppedLeader()} transfers leadership before it stops`));
+  for (const words of ["new leader", `${newLeader()} becomes the leader`]) {
+    assert.match((await search(page, words))[2], new RegExp(`^${newLeader()} is leader .* wins the election`));
+  }
 }));
 
 test("The key End scrolls the report", () => withPage(urlOf("lost"), Looks.light, async page => {

@@ -30,6 +30,6 @@ internal interface IReportWriter
     /// <summary>Writes the table of a check-up.</summary>
     void WriteTable(IReadOnlyList<Check> checks);
 
-    /// <summary>Draws the worst run, if the output can show a chart.</summary>
+    /// <summary>Draws <see cref="WhatIfOutcome.ShownRun"/>, if the output can show a chart.</summary>
     void DrawChart(WhatIfOutcome outcome);
 }

@@ -19,7 +19,8 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
     {
         Command command = new("what-if", "Shows what would happen to a cluster if servers failed or settings changed.\n\n"
             + "Runs the scenario in the simulator with 200 seeds. Reports whether the cluster survives, the most common outcome "
-            + "and the worst one. If the cluster is lost or an expectation fails, tries remedies and prints those that work. "
+            + "and the worst one, and says how to recover. If the cluster is lost or an expectation fails, tries remedies and "
+            + "prints those that work. "
             + "Ctrl+C prints the result of the runs so far.\n\n"
             + "Examples:\n"
             + "  raftsim what-if --servers 5 --stop 2 --cleanup-dead-servers false\n"
@@ -146,6 +147,8 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
         }
 
         _report?.Write(outcome);
+        outcome = outcome.WithRecovery(runner);
+        _report?.WriteRecovery(outcome);
         outcome = outcome.WithAdvice(input, runner);
         if (_report is null)
         {
@@ -196,7 +199,7 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
         }
 
         using TimelinePage? page = TimelinePage.Open(_htmlPath, terminal);
-        page?.Replay(outcome.WhatIf.Scenario, outcome.Result.Worst.Seed, WhatIfPage.AroundTimeline(input, outcome));
+        page?.Replay(outcome.WhatIf.Scenario, outcome.ShownRun.Seed, WhatIfPage.AroundTimeline(input, outcome));
     }
 
     private void Write(string option, string file, string text) =>

@@ -73,9 +73,17 @@ internal static class WhatIfJson
         json["Usual"] = Encode(outcome.WhatIf, result, result.Usual);
         json["UsualRuns"] = result.UsualCount;
         json["Worst"] = Encode(outcome.WhatIf, result, result.Worst);
+        json["Recovery"] = outcome.Recovery is { } recovery ? Encode(recovery, outcome.ShownRun) : null;
         json["Advice"] = outcome.Advice is { } advice ? Encode(advice) : null;
         return json;
     }
+
+    private static JsonObject Encode(Recovery recovery, RunReport run) => new()
+    {
+        ["Seed"] = run.Seed,
+        ["Steps"] = ArrayOf(recovery.Steps.Select(static step => step.ToString())),
+        ["Notes"] = ArrayOf(recovery.Notes),
+    };
 
     private static JsonObject Encode(Advice advice) => new()
     {

@@ -92,7 +92,7 @@ internal static class WhatIfOptions
         OptionNames.Seed, "N", "Runs only this seed, and prints all its events.");
 
     public static Option<bool> NoAdvice { get; } = Flag(
-        OptionNames.NoAdvice, "Tries no remedies when the cluster is lost or an expectation fails, and searches for no runbook.");
+        OptionNames.NoAdvice, "Searches for no recovery, no remedies and no runbook.");
 
     public static Option<bool> Json { get; } = Flag("--json", "Prints one JSON object.");
 

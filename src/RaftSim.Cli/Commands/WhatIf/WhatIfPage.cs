@@ -9,13 +9,13 @@ using static System.FormattableString;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
-/// <summary>Renders a result as HTML: as a self-contained page without scripts, or above the timeline of its worst run.</summary>
+/// <summary>Renders a result as HTML: as a self-contained page without scripts, or above the timeline of one run.</summary>
 internal sealed class WhatIfPage : IReportWriter
 {
     private readonly StringBuilder _html = new();
 
-    // The run whose times link to the timeline; null if the page has none.
-    private RunReport? _timelineRun;
+    // The outcome whose shown run is on the timeline; null if the page has no timeline.
+    private WhatIfOutcome? _onTimeline;
 
     // Whether a scenario of a check-up is being written, whose headings are one level lower.
     private bool _isInSection;
@@ -28,15 +28,14 @@ internal sealed class WhatIfPage : IReportWriter
     public static string Of(WhatIfInput input, CheckUp checkUp) =>
         Document(checkUp.Title, new WhatIfPage().Render(input, checkUp));
 
-    /// <summary>Returns the same as the page for one scenario, for a page that also has the timeline of the worst run.</summary>
+    /// <summary>Returns the same as the page for one scenario, for a page that also has the timeline of its shown run.</summary>
     public static PageFrame AroundTimeline(WhatIfInput input, WhatIfOutcome outcome)
     {
-        RunReport worst = outcome.Result.Worst;
-        string report = new WhatIfPage { _timelineRun = worst }.Render(input, outcome);
+        string report = new WhatIfPage { _onTimeline = outcome }.Render(input, outcome);
         return new(
             TitleOf(outcome.WhatIf.Title),
             $"{Styles()}<section class=\"report\" aria-label=\"Result\">\n{report}</section>",
-            Invariant($"Timeline of {(outcome.Result.Count > 1 ? "the worst run, " : "")}seed {worst.Seed}"));
+            $"Timeline of {outcome.NameOfShownRun}");
     }
 
     /// <summary>Escapes a string for HTML.</summary>
@@ -66,9 +65,14 @@ internal sealed class WhatIfPage : IReportWriter
     /// <inheritdoc/>
     public void WriteTable(ReportTable run)
     {
-        bool isOnTimeline = _timelineRun is not null && run.Seed == _timelineRun.Seed;
+        bool isOnTimeline = run.Seed == _onTimeline?.ShownRun.Seed;
         IEnumerable<string?> links = run.Lines.Select(line => isOnTimeline ? $"#t={line.At}&span=4s" : null);
         AddTable("report-lines", run.Titles, run.Rows.Zip(links), run.HealthColumn);
+        if (_onTimeline is not null && !isOnTimeline)
+        {
+            Add("p", "The timeline below shows the worst run. This command writes the timeline of the run above:", "dim");
+            Add("pre", _onTimeline.WhatIf.Replay(run.Seed).With(WhatIfOptions.Html.Name, "common.html").ToCommand());
+        }
     }
 
     /// <inheritdoc/>
@@ -80,8 +84,8 @@ internal sealed class WhatIfPage : IReportWriter
 
     /// <inheritdoc/>
     public void DrawChart(WhatIfOutcome outcome) => _html.Append(
-        new TimelineChart(outcome.Result.Worst, outcome.WhatIf.Scenario.Cluster)
-            .Draw(outcome.Result.Count > 1 ? "The worst run." : ""));
+        new TimelineChart(outcome.ShownRun, outcome.WhatIf.Scenario.Cluster)
+            .Draw(outcome.Result.Count > 1 ? $"The chart shows {outcome.NameOfShownRun}." : ""));
 
     private static string Document(string title, string report) =>
         "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n"
@@ -107,6 +111,7 @@ internal sealed class WhatIfPage : IReportWriter
         WhatIfReport report = new(this);
         report.WriteWarning(input);
         report.Write(outcome);
+        report.WriteRecovery(outcome);
         report.WriteAdvice(outcome);
         report.WriteFindings(input);
         return End(outcome.WhatIf.Arguments);
@@ -124,6 +129,7 @@ internal sealed class WhatIfPage : IReportWriter
             _html.Append($"<section id=\"{SectionId(index)}\">\n");
             Add("h2", check.Title);
             report.Write(check.Outcome!);
+            report.WriteRecovery(check.Outcome);
             report.WriteAdvice(check.Outcome);
             _html.Append("</section>\n");
         }

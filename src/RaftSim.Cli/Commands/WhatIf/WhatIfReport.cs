@@ -59,6 +59,17 @@ internal sealed class WhatIfReport(IReportWriter writer)
         }
     }
 
+    /// <summary>Writes how to bring the cluster back, if it is lost or weakened.</summary>
+    public void WriteRecovery(WhatIfOutcome? outcome, string heading = "Recovery")
+    {
+        if (outcome?.Recovery is { } recovery)
+        {
+            WriteLine("");
+            WriteLine(heading, LineStyle.Heading);
+            WriteLines(recovery.Notes.Select(static note => $"  {note}"));
+        }
+    }
+
     /// <summary>Writes the remedies that work, each with its verdict and its command, if any were tried.</summary>
     public void WriteAdvice(WhatIfOutcome? outcome, string heading = "Advice")
     {
@@ -79,7 +90,7 @@ internal sealed class WhatIfReport(IReportWriter writer)
         WriteLines(advice.Notes.Select(static note => $"  {note}"));
     }
 
-    /// <summary>Writes the table of a check-up, the command for each row, and advice for each failure.</summary>
+    /// <summary>Writes the table of a check-up, the command for each row, and the recovery and advice for each failure.</summary>
     public void Write(CheckUp checkUp)
     {
         WriteLine(checkUp.Title, LineStyle.Title);
@@ -96,6 +107,7 @@ internal sealed class WhatIfReport(IReportWriter writer)
             LineStyle.Command);
         foreach (Check check in checkUp.Checks)
         {
+            WriteRecovery(check.Outcome, $"Recovery: {check.Title}");
             WriteAdvice(check.Outcome, $"Advice: {check.Title}");
         }
     }

@@ -39,15 +39,26 @@ public sealed class WhatIfAdviceTests : IDisposable
     }
 
     [Fact]
-    public async Task The_order_is_verdict_then_report_then_advice()
+    public async Task The_order_is_verdict_then_report_then_recovery_then_advice()
     {
         string text = await _shell.RunAsync("what-if --kill 2 --duration 20s --seeds 1..2");
         Assert.Matches(
             @"(?s)^[^\n]+\nProduct: RaftSim\n\nLost\.[^\n]*\nThe cluster is lost in 2 of 2 runs[^\n]*\n\n"
-                + @"The most common.*\n\nAdvice\n"
+                + @"The most common.*\n\nRecovery\n  In the [^\n]* \(seed \d\), starting one server [^\n]*\n"
+                + @"  If a majority of the voters cannot come back, use 'raftsim storage recover'[^\n]*\n\nAdvice\n"
                 + @"  Run 2 more servers, 5 in all\.\n    Cost: 2 more machines[^\n]*\n    Survives weakened[^\n]*\n"
                 + @"    [^\n]* --servers 5\n",
             text);
+    }
+
+    [Theory]
+    [InlineData("servers 4;zones 2;at 1s kill z0", "1 more machine, to which every write is sent, and a third site")]
+    [InlineData("zone a s0 s1 s2;at 1s kill s0 s1", "2 more machines, to which every write is sent, and 2 more sites")]
+    public async Task The_cost_of_more_servers_includes_their_new_sites(string scenario, string cost)
+    {
+        await _shell.WriteAsync($"product nomad;for 9s;{scenario}");
+        JsonArray remedies = (await _shell.JsonAsync("what-if q.txt --seed 1"))["Advice"]!["Remedies"]!.AsArray();
+        Assert.Contains(cost, remedies.Select(static remedy => (string?)remedy!["Cost"]));
     }
 
     [Fact]
@@ -88,9 +99,10 @@ public sealed class WhatIfAdviceTests : IDisposable
     public async Task Without_a_remedy_the_advice_is_to_recover(string failure)
     {
         await _shell.WriteAsync($"for 5s;at 1s {failure}");
-        string advice = (await _shell.RunAsync("what-if q.txt --seed 1")).Split("\nAdvice\n")[1];
-        Assert.StartsWith("  None of these works with a margin, alone or in pairs: ", advice, StringComparison.Ordinal);
-        Assert.Contains("raftsim storage recover", advice, StringComparison.Ordinal);
+        string text = await _shell.RunAsync("what-if q.txt --seed 1");
+        string[] parts = text.Split(["\nRecovery\n", "\nAdvice\n"], StringSplitOptions.None);
+        Assert.StartsWith("  None of these works with a margin, alone or in pairs: ", parts[2], StringComparison.Ordinal);
+        Assert.Contains("raftsim storage recover", parts[1], StringComparison.Ordinal);
     }
 
     [Theory]

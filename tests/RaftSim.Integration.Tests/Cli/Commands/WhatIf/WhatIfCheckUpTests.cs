@@ -67,6 +67,7 @@ public sealed class WhatIfCheckUpTests : IDisposable
         (string text, string error) = await InProcess.EndAsync(
             1, _shell.Folder, null, WhatIfShell.Split("what-if q.txt --check-up --duration 15s --seed 1 --html p.html"));
         Assert.Matches(@"\n  Zone <b> is lost +failed +lost in 1 of 1 runs +permanently\n  Zone c is lost +passed ", text);
+        Assert.Matches(@"\nRecovery: Zone <b> is lost\n  In this run, starting one server \(s0\) ", text);
         Assert.Contains("is lost\n  Run 2 more servers, 5 in all, in 3 zones.", text, StringComparison.Ordinal);
         Assert.Contains("\nAdvice: Replace all servers\n", text, StringComparison.Ordinal);
         Assert.Contains("\n  Set CleanupDeadServers to true.", text, StringComparison.Ordinal);

@@ -37,7 +37,7 @@ public sealed class WhatIfCommandTests : IDisposable
         Assert.Contains(" are reported as failed. One more failure would stop the cluster.\n", text, StringComparison.Ordinal);
         Assert.DoesNotContain("Autopilot removes", text, StringComparison.Ordinal);
 
-        string replay = text.TrimEnd('\n').Split('\n')[^1];
+        string replay = text.Split("\nSee the worst run: ")[1].Split('\n')[0];
         replay = replay[replay.IndexOf("what-if", StringComparison.Ordinal)..];
         string again = await SucceedAsync(replay);
         string seed = replay.Split("--seed ")[1].Split(' ')[0];

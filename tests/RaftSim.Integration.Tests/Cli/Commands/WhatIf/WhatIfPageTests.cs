@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
 using RaftSim.Integration.Tests.Hosting;
@@ -27,6 +28,21 @@ public sealed partial class WhatIfPageTests : IDisposable
     {
         await _shell.WriteAsync("# <i>Title</i>;servers <i>a b&amp c;zone east <i>a b&amp;zone west c");
         await CompareAsync(arguments, exit, printed);
+    }
+
+    // The runs of the first scenario are alike, so it has one table. In the second, the worst run has a table of its own.
+    [Theory]
+    [InlineData("--stop leader --seeds 1..3", "The most common outcome", "the most common outcome")]
+    [InlineData("--kill 1 --seeds 1..4", "The worst of 4 runs", "the worst run")]
+    public async Task The_timeline_shows_the_run_of_the_last_table(string arguments, string heading, string shown)
+    {
+        JsonNode json = await _shell.JsonAsync($"what-if {arguments} --duration 12s --no-advice --html p.html");
+        JsonNode run = json[shown is "the worst run" ? "Worst" : "Usual"]!;
+        string page = await _shell.ReadAsync("p.html");
+        string table = page[page.IndexOf($"<h2>{heading}", StringComparison.Ordinal)..].Split("</table>")[0];
+        Assert.Equal(run["Lines"]!.AsArray().Count, table.Split("<a href=\"#t=").Length - 1);
+        Assert.Contains($"<h1>Timeline of {shown} (seed {run["Seed"]})</h1>", page, StringComparison.Ordinal);
+        Assert.Equal(shown is "the worst run", page.Contains(" --html common.html", StringComparison.Ordinal));
     }
 
     [Fact]
