@@ -162,3 +162,13 @@ test("A search scrolls to the lane of the server that it finds", async () => {
     }
   });
 });
+
+test("Escape keeps the search, and Tab passes through the list at the cursor", () => withPage(run, Looks.light, async page => {
+  await chosen(page).waitFor();
+  await page.getByRole("searchbox").fill("leader");
+  for (const key of ["Escape", "Tab", "Tab"]) await page.keyboard.press(key);
+  assert.equal(await page.getByRole("searchbox").inputValue(), "leader");
+  assert.equal(await page.locator("#rows tr.chosen .time:focus").count(), 1);
+  await page.keyboard.press("Tab");
+  assert.equal(await page.locator(".side:focus").count(), 1);
+}));

@@ -64,7 +64,7 @@ function drawLoneNotes(pen) {
     texts.unshift(noteWords(loneNotes[i]));
     const previous = i > 0 ? xOf(run.notes.t[loneNotes[i - 1]]) : -Infinity;
     if (previous >= Gutter && x - previous < 4) continue;
-    label(pen, abbreviations(texts.slice(0, 3).join("; ")), x + 4, y + 11, next - x - 8);
+    label(pen, abbreviations(texts.slice(0, 3).join("; ") + (texts.length > 3 ? "…" : "")), x + 4, y + 11, next - x - 8);
     next = Math.min(next, x);
     texts = [];
   }

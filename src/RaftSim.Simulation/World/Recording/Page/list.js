@@ -41,8 +41,8 @@ function drawList() {
   const place = view.chosen >= 0 && events.t[view.chosen] === time ? view.chosen : lower(events.t, time);
   const [before, behind] = eventsAround(place);
   rows.replaceChildren(...before.map(event => makeRow(event, false)), ...behind.map((event, i) => makeRow(event, i === 0)));
-  // The same buttons are beside the list, for keys: here they would be in the way from one event to the next.
-  for (const button of rows.querySelectorAll(".entry")) button.tabIndex = -1;
+  // Tab stops only at the time of the cursor's row. The keys n and p lead to other rows, and the log indexes are beside the list.
+  for (const button of rows.querySelectorAll("button")) button.tabIndex = button.matches(".later-first .time") ? 0 : -1;
   const box = byId("events"), first = rows.children[before.length];
   if (first) box.scrollTop = first.offsetTop - box.clientHeight / 2;
   drawStanding(time);

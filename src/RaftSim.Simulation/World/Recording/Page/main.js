@@ -253,7 +253,10 @@ function hearButtons() {
     find(words.value, 1);
   });
   words.addEventListener("keydown", event => {
-    if (event.key === "Escape") chart.focus();
+    if (event.key === "Escape") {
+      event.preventDefault();
+      chart.focus();
+    }
     if (event.key === "Enter" && event.shiftKey) {
       event.preventDefault();
       find(words.value, -1);
