@@ -5,8 +5,8 @@ using RaftSim.Simulation.States;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Creates the simulator's own checkers for one world, in the order in which they see each step. A new checker only needs to be
-/// added to one of the lists here.
+/// Creates the simulator's own checkers for one world, in the order in which they see each step. CONTRIBUTING.md has the steps
+/// for a new one.
 /// </summary>
 internal sealed class BuiltInCheckers(World world)
 {

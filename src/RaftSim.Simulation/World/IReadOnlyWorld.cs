@@ -1,6 +1,5 @@
 using RaftSim.Raft;
 using RaftSim.Server;
-using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 

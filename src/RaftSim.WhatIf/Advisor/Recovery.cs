@@ -1,4 +1,3 @@
-using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
 using RaftSim.WhatIf.Reports;
 

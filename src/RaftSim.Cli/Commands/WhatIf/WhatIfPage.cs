@@ -4,7 +4,6 @@ using RaftSim.Cli.Output;
 using RaftSim.Cli.Processes;
 using RaftSim.Simulation.Recording;
 using RaftSim.WhatIf.Advisor;
-using RaftSim.WhatIf.Reports;
 using static System.FormattableString;
 
 namespace RaftSim.Cli.Commands.WhatIf;

@@ -10,10 +10,12 @@ builder.Services.AddSingleton<IStateMachine>(counter);
 builder.Services.AddRaftServer(builder.Configuration.GetSection("Raft"));
 
 WebApplication app = builder.Build();
-app.MapPost("/count", async (RaftClient raft) => { await raft.ApplyAsync(new byte[] { 1 }); });
-app.MapPost("/poison", async (RaftClient raft) => { await raft.ApplyAsync(new[] { Counter.Poison }); });
+app.MapPost("/count", (RaftClient raft) => ApplyAsync(raft, 1));
+app.MapPost("/poison", (RaftClient raft) => ApplyAsync(raft, Counter.Poison));
 app.MapPost("/drift", counter.Drift);
 RouteGroupBuilder admin = app.MapGroup("/admin/raft");
 admin.MapOperatorApi().AllowAnonymous();
 admin.MapOperatorPage().AllowAnonymous();
 await app.RunAsync();
+
+static async Task ApplyAsync(RaftClient raft, byte command) => await raft.ApplyAsync(new[] { command });
