@@ -30,7 +30,7 @@ public sealed class EveryCheckerTests
     [
         .. Regex.Matches(
                 string.Concat(Sources("src/RaftSim.Simulation")),
-                """(?:new ViolationException\(|\bFail\(|\bnew\(|\bName =>?)\s*"(?<name>[a-z-]+)""" + "\"",
+                """(?:new ViolationException\(|\bFail\(|\bnew\(|(?:\b|Invariant)Name =>?)\s*"(?<name>[a-z-]+)""" + "\"",
                 RegexOptions.ExplicitCapture)
             .Select(match => match.Groups["name"].Value).Except(Watchers),
     ];

@@ -21,9 +21,10 @@ public sealed class IndependentCheckerTests
         "ConfiguredServer.get_JoinedAs",
         "Digest.OfState",
         "Divergence.get_IsDetected", "Divergence.get_IsVersionSkew",
+        "IDiskStateMachine.get_DurableIndex",
         "ISnapshotSink.Commit", "ISnapshotSink.Write",
         "IStateMachine.BeginRestore", "IStateMachine.Capture", "IStateMachine.GetStateChecksum",
-        "IStateMachine.RequiredVersion", "IStateMachine.ValidateCommand", "IStateMachine.get_CodeVersion",
+        "IStateMachine.RequiredVersion", "IStateMachine.get_CodeVersion",
         "IStateMachine.get_IsAddedLater",
         "RaftNode.EntryAt", "RaftNode.TermAt", "RaftNode.get_Status",
         "RaftNode.get_UnloadedThrough",
@@ -34,10 +35,7 @@ public sealed class IndependentCheckerTests
         "ServerNode.get_IsReadyToStop", "ServerNode.get_IsRecordingStop", "ServerNode.get_IsRestoring",
         "ServerNode.get_IsStarted",
         "ServerNode.get_Raft", "ServerNode.get_State",
-        "ServerOptions.get_ClockDriftPpmMax", "ServerOptions.get_ElectionTimeout",
-        "ServerOptions.get_ReadLease",
-        "ServerOptions.get_UncommittedEntriesMax",
-        "SessionMap.Decode", "SimpleStateMachine.StateToJson", "SnapshotMap.Decode",
+        "SessionMachine.IsForMachine", "SessionMap.Decode", "SimpleStateMachine.StateToJson", "SnapshotMap.Decode",
         "WireCodec.DecodeCommand", "WireDecoder.DecodeCommand",
     ];
 

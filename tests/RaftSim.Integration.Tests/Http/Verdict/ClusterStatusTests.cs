@@ -29,7 +29,7 @@ public sealed class ClusterStatusTests
     {
         ClusterFacts facts = WithoutLeader(FactsOf(servers)) with { LeaderlessFor = Duration.Seconds(seconds) };
         AssertVerdict(facts, urgency, text);
-        Assert.Equal(urgency is "Now", TextOf(facts).Contains("storage recover", StringComparison.Ordinal));
+        Assert.Equal(urgency is "Now", TextOf(facts).Contains("help lost-quorum", StringComparison.Ordinal));
     }
 
     [Theory]
