@@ -3,7 +3,7 @@ namespace RaftSim.Autopilot;
 /// <summary>
 /// Revalidates each planned action just before it is issued, because the cluster may have changed since the round was planned. It
 /// can only drop actions. This is stricter than raft-autopilot, which issues everything that it planned: see
-/// docs/reference/AUTOPILOT.md.
+/// docs/internals/decisions/0015-differences-from-raft-autopilot.md.
 /// </summary>
 internal static class ActionRecheck
 {

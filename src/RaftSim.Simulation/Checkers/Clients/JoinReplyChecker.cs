@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>
 /// Checks join replies against the responses that the server received. An address may count as joined only if a server there
 /// accepted, and must count if nothing rejected the join. Without a warning, both servers are in the configuration. The
-/// server aborts before the timeout only on a rejection. Source: docs/reference/HTTP_API.md, "Join".
+/// server aborts before the timeout only on a rejection. Source: docs/reference/HTTP_API.md, "Servers that join and leave".
 /// </summary>
 internal sealed class JoinReplyChecker : IReplyChecker
 {
