@@ -200,7 +200,7 @@ internal sealed class RollingRestart(
 
         async Task<ClusterObservation> CheckRejoinedAsync()
         {
-            self = await server.SelfAsync(cancellation);
+            self = await server.SelfAfterRestartAsync(terminal.Time, cancellation);
             if (string.Equals(self.StartTime, startTime, StringComparison.Ordinal))
             {
                 throw new UsageException($"{server.Name} has not restarted, although the command has succeeded");

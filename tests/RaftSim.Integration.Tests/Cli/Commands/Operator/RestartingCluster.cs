@@ -24,6 +24,9 @@ internal sealed class RestartingServer(string name, int port)
 
     public bool Answers { get; set; } = true;
 
+    /// <summary>Whether its next request gets no response, while a minute passes.</summary>
+    public bool LosesRequest { get; set; }
+
     /// <summary>The port to which it redirects all requests, if any.</summary>
     public int? RedirectsTo { get; set; }
 
@@ -46,6 +49,7 @@ internal sealed class RestartingCluster(string directory) : TimeProvider, IAsync
     private WebApplication _app = null!;
     private int _restarts;
     private long _ticks;
+    private volatile Action? _endMinute;
 
     public RestartingServer[] Servers { get; private set; } = [];
 
@@ -77,6 +81,11 @@ internal sealed class RestartingCluster(string directory) : TimeProvider, IAsync
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
+        if (dueTime == TimeSpan.FromMinutes(1))
+        {
+            _endMinute = () => callback(state);
+        }
+
         // The timeout of a request is no wait.
         bool isShort = dueTime <= TimeSpan.FromSeconds(1) && state is not CancellationTokenSource;
         Interlocked.Add(ref _ticks, isShort ? dueTime.Ticks : 0);
@@ -118,6 +127,13 @@ internal sealed class RestartingCluster(string directory) : TimeProvider, IAsync
             }
 
             body = asked.Answers ? BodyOf(asked, context.Request) : null;
+        }
+
+        if (asked.LosesRequest)
+        {
+            asked.LosesRequest = false;
+            _endMinute!();
+            return new TaskCompletionSource().Task.WaitAsync(context.RequestAborted);
         }
 
         context.Response.StatusCode = body is null ? 500 : 200;

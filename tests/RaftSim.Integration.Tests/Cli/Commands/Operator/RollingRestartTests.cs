@@ -235,6 +235,16 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task A_request_that_a_restarting_machine_loses_is_repeated()
+    {
+        _cluster.Restarted = static server => server.LosesRequest = true;
+
+        await RunAsync(0, "-timeout 2m");
+
+        Assert.Equal("s2 s3 to:s2 s1", Steps);
+    }
+
+    [Fact]
     public async Task A_long_wait_is_shown_on_standard_error()
     {
         Break(_cluster.Servers[2], "behind");
