@@ -10,6 +10,9 @@ namespace RaftSim.WhatIf.Advisor;
 /// <param name="runner">Repeats the run.</param>
 internal sealed class RepairSearch(WhatIfScenario whatIf, RunReport run, IWhatIfRunner runner)
 {
+    // A run keeps its history in memory, so it does not wait for settings such as a stabilization time of hours.
+    private static readonly Duration _waitMax = Duration.Seconds(600);
+
     private readonly ScenarioCluster _cluster = whatIf.Scenario.Cluster;
     private readonly Duration _repairAt = whatIf.Scenario.Duration + Duration.Seconds(1);
 
@@ -23,25 +26,26 @@ internal sealed class RepairSearch(WhatIfScenario whatIf, RunReport run, IWhatIf
         string[] down = [.. run.Voters.Where(run.Down.Contains).Select(_cluster.NameOf)];
         int missing = Math.Max(0, (run.Voters.Count / 2) + 1 - (run.Voters.Count - down.Length));
         return Enumerable.Range(missing, down.Length - missing + 1)
-            .SelectMany(count => RepairsThatStart(down[..count]))
+            .SelectMany(count => RepairsThatStart(down[..count], needsData: true))
             .FirstOrDefault(repair => Simulate(repair, RollingPlan.TimeToRemove(_cluster)) is { Survives: true });
     }
 
     /// <summary>Returns a repair after which the cluster is no weaker than at the start; null if none works.</summary>
-    public Repair? ForTolerance() => RepairsThatStart([.. run.Down.Select(_cluster.NameOf)]).FirstOrDefault(repair =>
-        Simulate(repair, RollingPlan.TimeToRemove(_cluster) + RollingPlan.TimeToPromote(_cluster))
+    /// <remarks>While the cluster has its quorum, a server that has lost its data can start, too.</remarks>
+    public Repair? ForTolerance() => RepairsThatStart([.. run.Down.Select(_cluster.NameOf)], needsData: false)
+        .FirstOrDefault(repair => Simulate(repair, RollingPlan.TimeToRemove(_cluster) + RollingPlan.TimeToPromote(_cluster))
             is { Survives: true, IsDegraded: false });
 
     // First only the start of the servers, and then also the repair of the network and of full disks.
-    private IEnumerable<Repair> RepairsThatStart(string[] servers)
+    private IEnumerable<Repair> RepairsThatStart(string[] servers, bool needsData)
     {
         List<(string Text, string Step)> parts = [];
         if (servers.Length > 0)
         {
-            string text = servers.Length == 1
-                ? $"starting one server ({servers[0]}) with its data"
-                : $"starting {servers.Length} servers ({NameList.Join(servers)}) with their data";
-            parts.Add((text, $"restart {string.Join(' ', servers)}"));
+            (string text, string data) = servers.Length == 1
+                ? ($"starting one server ({servers[0]})", " with its data")
+                : ($"starting {servers.Length} servers ({NameList.Join(servers)})", " with their data");
+            parts.Add((needsData ? text + data : text, $"restart {string.Join(' ', servers)}"));
             yield return RepairOf(parts);
         }
 
@@ -68,7 +72,8 @@ internal sealed class RepairSearch(WhatIfScenario whatIf, RunReport run, IWhatIf
     // Returns null if the run is interrupted, or cannot be repeated: a seed chooses other faults for a longer run.
     private RunReport? Simulate(Repair repair, Duration wait)
     {
-        SimScenario template = whatIf.Scenario with { Steps = [], Duration = _repairAt + wait };
+        SimScenario template =
+            whatIf.Scenario with { Steps = [], Duration = _repairAt + (wait < _waitMax ? wait : _waitMax) };
         string text = $"{template}{string.Join('\n', whatIf.Lines.Concat(repair.Steps))}";
         return template.Faults.Kinds.Count == 0 && SimScenario.TryRead(text, null, out SimScenario repaired, out _)
             ? runner.Run(_ => repaired, [run.Seed], $"trying: {repair.Text}").SingleOrDefault()

@@ -21,8 +21,8 @@ public sealed class WhatIfRecoveryTests : IDisposable
     [InlineData("at 1s kill s0;at 1s isolate s1;at 9s expect no-leader", $"repairing the network {Resumes}")]
     [InlineData("servers 4;at 1s isolate s0 s1;at 9s expect no-leader", $"repairing the network {Resumes}")]
     [InlineData("product nomad;at 1s kill s1 s2;at 9s expect no-leader", $"starting one server (s1) with its data {Resumes}")]
-    [InlineData("at 1s stop s2", $"starting one server (s2) with its data {Restores}")]
-    [InlineData("product nomad;at 1s kill s2", $"starting one server (s2) with its data {Restores}")]
+    [InlineData("at 1s stop s2", $"starting one server (s2) {Restores}")]
+    [InlineData("product nomad;at 1s kill s2", $"starting one server (s2) {Restores}")]
     public async Task The_steps_of_a_recovery_bring_the_cluster_back(string scenario, string sentence)
     {
         await _shell.WriteAsync($"for 9s;{scenario}");
