@@ -60,6 +60,7 @@ function leave(next) {
 function clear() {
   open = null;
   loadItems({});
+  showConflict(null);
   update();
 }
 
