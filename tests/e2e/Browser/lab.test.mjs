@@ -121,8 +121,14 @@ test("A question follows the cluster, also on a phone with large text", () => wi
     await page.keyboard.press("Escape");
     await checkLayout();
 
-    await press(`Safe to stop? ${chosen}`);
-    await page.waitForSelector("#question[open]");
+    // The check can fail on a busy machine, and then has no verdict that could become outdated.
+    await until(async () => {
+      await press(`Safe to stop? ${chosen}`);
+      await page.waitForSelector("#question[open]");
+      const hasFailed = (await page.textContent("#question-title")).startsWith("Could not check");
+      if (hasFailed) await page.keyboard.press("Escape");
+      return !hasFailed;
+    });
     await act("start", other);
     await says(page, "question-title", `Check again whether ${chosen} is safe to stop`);
     await page.keyboard.press("Escape");

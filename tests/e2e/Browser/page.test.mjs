@@ -167,7 +167,9 @@ test("Leadership moves by keyboard, after its cost was shown", () => withCluster
 
     // On a busy machine a server can be unhealthy for a moment, and the question then asks again.
     await until(async () => {
-      for (const key of ["Enter", "Tab", "Enter"]) await page.keyboard.press(key);
+      await page.getByRole("button", { name: `Make leader: ${name}`, exact: true, disabled: false }).press("Enter");
+      if (!await page.locator("#question").isVisible()) return false;
+      for (const key of ["Tab", "Enter"]) await page.keyboard.press(key);
       const isSent = await page.textContent("#question-yes") === "Working…";
       if (!isSent) await page.keyboard.press("Escape");
       await page.waitForSelector("#question:not([open])", { state: "attached" });

@@ -40,10 +40,10 @@ test("A program serves the page under a path prefix", t => withHosts(3, async (s
     await until(async () => (await post(s1, "/count")).ok);
     await says(page, "detail", "s3 has diverged");
     await row(page, "s3").getByText(/^diverged/).waitFor();
-    assert.equal(await page.textContent("#act"), "Act now");
+    await says(page, "act", "Act now");
     await shot(page, "divergence");
     await page.getByRole("button", { name: "Remove… s3" }).click();
-    await says(page, "question-cost", (await page.innerText("#advice")).split("\n")[0]);
+    await says(page, "question-cost", "Do not restart or wipe any server yet");
   });
 
   await part("It shows a pending skip", async page => {

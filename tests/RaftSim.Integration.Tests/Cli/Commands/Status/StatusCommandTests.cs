@@ -110,7 +110,10 @@ public sealed class StatusCommandTests
             1, ".", null, "status", "-json", "-timeout=100ms", $"-address=http://{silent.LocalEndpoint}");
         Assert.Contains("did not respond within", error, StringComparison.Ordinal);
         JsonNode status = JsonNode.Parse(json)!;
-        Assert.Equal(("unknown", error.TrimEnd()), ((string?)status["Verdict"], (string?)status["Summary"]));
+
+        // On a busy machine, the command first says that it is waiting.
+        string lastLine = error.TrimEnd().Split('\n')[^1];
+        Assert.Equal(("unknown", lastLine), ((string?)status["Verdict"], (string?)status["Summary"]));
     }
 
     [Theory]
