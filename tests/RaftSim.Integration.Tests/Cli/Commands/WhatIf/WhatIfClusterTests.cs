@@ -57,7 +57,8 @@ public sealed class WhatIfClusterTests : IDisposable
         Assert.Contains("s3 stops.", text, StringComparison.Ordinal);
         Assert.Contains(
             "Autopilot keeps s3: removing it would leave 2 voters, fewer than MinQuorum 3.", text, StringComparison.Ordinal);
-        Assert.EndsWith(" 3 voters: s1, s2 and s3, of which s3 is down.", text.TrimEnd('\n'), StringComparison.Ordinal);
+        Assert.Contains(" 3 voters: s1, s2 and s3, of which s3 is down.\n", text, StringComparison.Ordinal);
+        Assert.Contains("starting one server (s3) restores the voters", text, StringComparison.Ordinal);
     }
 
     [Theory]
