@@ -115,9 +115,11 @@ internal sealed class Reconnections(IReadOnlyWorld world) : IBuiltInChecker
 
     private bool IsLinkHealthy(int from, int to) => !world.Network.IsBlocked(from, to) && !world.Network.IsSlow(from, to);
 
+    // A leader sends nothing to a non-voter until it knows that its admission is committed. After a restart, it may not know yet.
     private static bool IsMember(SimServer leader, SimServer other) =>
         leader.Status.Configuration.TryFind(other.Status.Self, out ConfiguredServer member) && member.Disk == other.DiskId
-        && member.Address == other.Options.Address;
+        && member.Address == other.Options.Address
+        && (member.Suffrage == Suffrage.Voter || member.AddedAt <= leader.Status.Commit);
 
     private static bool IsFaultFree(SimServer server, long now) => server is
         {
