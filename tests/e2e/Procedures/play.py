@@ -212,7 +212,8 @@ def replace_and_move():
         add(server)
     check("all disks are replaced")
     for server in (1, 2, 3):
-        do("curl -H @- --fail --retry 300 --retry-delay 1 'https://10.0.0.1:4646/v1/operator/safe-to-stop?server=s2'", server)
+        do("curl -H @- --fail --retry 300 --retry-delay 1 --retry-max-time 300 "
+           "'https://10.0.0.1:4646/v1/operator/safe-to-stop?server=s2'", server)
         stop(server)
         hosts[server] = f"{NETWORK}{server + 10}"
         add(server)

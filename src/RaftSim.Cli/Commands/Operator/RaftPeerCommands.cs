@@ -31,7 +31,8 @@ internal static class RaftPeerCommands
         list.SetAction((parsed, cancellation) => ListAsync(parsed, terminal, cancellation));
         Command remove = ApiOptions.AddTo(new Command(
             "remove-peer", "Removes a server from the Raft configuration.\n\n"
-                + "The leader readmits an initial peer that keeps running. To remove a running server, use raftsim server leave."
+                + "The server stays out until you run 'raftsim server join', or start it with an empty data directory. "
+                + "To remove a running server, use 'raftsim server leave'."
                 + "\n\nExamples:\n"
                 + "  raftsim operator raft remove-peer s3\n"
                 + "  raftsim operator raft remove-peer -peer-id=e349749b-3303-3ddf-959c-b5885a0e1f6e")
