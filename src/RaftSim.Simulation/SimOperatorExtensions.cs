@@ -64,7 +64,7 @@ public static class SimOperatorExtensions
 #pragma warning disable RS0026 // The overloads differ in a required parameter.
     /// <summary>
     /// Removes a failed server from the Raft configuration, by its number or its id, which is not its name. That needs a quorum,
-    /// which two voters lose when one stops. A running server would join again.
+    /// which two voters lose when one stops. The server stays out until it gets a <see cref="JoinRequest"/>, or is wiped.
     /// </summary>
     /// <exception cref="InvalidOperationException">It is no peer, the removal has failed, or its outcome is unknown.</exception>
     public static void RemovePeer(this SimWorld world, ServerId id, int? via = null) =>

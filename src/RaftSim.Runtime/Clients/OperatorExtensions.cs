@@ -77,7 +77,7 @@ public static class OperatorExtensions
 
     /// <summary>
     /// Removes a failed server from the Raft configuration, or from <see cref="RaftConfigurationReply.Absent"/>. That needs a
-    /// quorum, which two voters lose when one stops. A running server would join again: call its <see cref="LeaveAsync"/>.
+    /// quorum, which two voters lose when one stops. To remove a running server, call its <see cref="LeaveAsync"/>.
     /// </summary>
     /// <param name="server">Any other server of the cluster.</param>
     /// <param name="id">The <see cref="RaftConfigurationServer.Id"/> of the peer, which is not its name.</param>
