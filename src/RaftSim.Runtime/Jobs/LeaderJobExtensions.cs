@@ -47,24 +47,9 @@ public static class LeaderJobExtensions
 
     private static IServiceCollection Add(
         IServiceCollection services, Func<IServiceProvider, Func<Tenure, CancellationToken, Task>> job) =>
-        services.AddSingleton<IHostedService>(provider => new Service(
+        services.AddSingleton<IHostedService>(provider => new LeaderJobService(
             provider.GetService<ServerHost>() ?? throw new InvalidOperationException("AddLeaderJob needs AddRaftServer"),
             job(provider)));
 
     private sealed record JobRegistration(Type Job);
-
-    private sealed class Service(ServerHost server, Func<Tenure, CancellationToken, Task> job)
-        : BackgroundService, IHostedLifecycleService
-    {
-        public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        // Ensures that the job returns before the server transfers leadership, regardless of registration order.
-        public Task StoppingAsync(CancellationToken cancellationToken) => StopAsync(cancellationToken);
-
-        public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        protected override Task ExecuteAsync(CancellationToken stoppingToken) => server.RunLeaderJobAsync(job, stoppingToken);
-    }
 }

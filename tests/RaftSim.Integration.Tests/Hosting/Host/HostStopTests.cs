@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using RaftSim.Autopilot;
 using RaftSim.Http;
 using RaftSim.Raft;
 using RaftSim.Runtime;
@@ -57,20 +58,49 @@ public sealed class HostStopTests : IAsyncLifetime
         async Task<StopVerdict?> CheckAsync() => (await requests.SendAsync(["s1"], reserves: false) as AgentReply)?.StopVerdict;
     }
 
+    [Fact]
+    public async Task A_job_that_was_registered_before_the_server_returns_before_the_transfer()
+    {
+        TaskCompletionSource started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource<RaftRole> roleAtReturn = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        ServerHost leader = await StartAsync(Engines.Builtin, services => services.AddLeaderJob(RunAsync));
+        await started.Task.DefaultTimeout();
+        using CancellationTokenSource over = new();
+
+        Task stop = _hosts[Array.IndexOf(_servers, leader)].StopAsync(over.Token);
+
+        Assert.Equal(RaftRole.Leader, await roleAtReturn.Task.DefaultTimeout());
+        await Wait.UntilAsync(() => leader.Status.Role != RaftRole.Leader);
+        await over.CancelAsync();
+        await stop.DefaultTimeout();
+
+        async Task RunAsync(Tenure tenure, CancellationToken token)
+        {
+            started.TrySetResult();
+            await Task.Delay(Timeout.Infinite, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+            // A write does not complete during a transfer.
+            ServerHost server = _servers.Single(one => one.Name == tenure.Server);
+            await server.SetAutopilotAsync(AutopilotConfig.Default, CancellationToken.None);
+            roleAtReturn.TrySetResult(server.Status.Role);
+        }
+    }
+
     // Returns the leader.
-    private async Task<ServerHost> StartAsync(string engine)
+    private async Task<ServerHost> StartAsync(string engine, Action<IServiceCollection>? addFirst = null)
     {
         LoopbackHub hub = new();
-        _hosts = [.. Enumerable.Range(1, 3).Select(number => Create(hub, $"s{number}", engine))];
+        _hosts = [.. Enumerable.Range(1, 3).Select(number => Create(hub, $"s{number}", engine, addFirst))];
         _servers = [.. _hosts.Select(static host => host.Services.GetRequiredService<ServerHost>())];
         await Task.WhenAll(_hosts.Select(TestBed.StartHostAsync));
         return await _servers.StabilizeAsync();
     }
 
-    private static IHost Create(LoopbackHub hub, string name, string engine)
+    private static IHost Create(LoopbackHub hub, string name, string engine, Action<IServiceCollection>? addFirst)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Services.Configure<HostOptions>(static host => host.ShutdownTimeout = Timeout.InfiniteTimeSpan);
+        addFirst?.Invoke(builder.Services);
         builder.Services.AddRaftServer(options =>
         {
             TestBed.Configure(options);
