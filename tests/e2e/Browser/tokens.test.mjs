@@ -89,4 +89,19 @@ test("The token can be changed", t => withCluster(2, async ([s1, s2]) => {
     await says(page, "headline", "No leader: s1 reaches 1 of 2 voters");
     assert.equal(await page.isVisible("#entry"), false);
   });
+
+  await part("While its server is down, the page hides the cluster, and waits with the new token", async page => {
+    await page.locator("#entry").waitFor();
+    await enterToken(page, Rescue);
+    await says(page, "headline", "No leader");
+    await s1.stop();
+    await page.click("#forget");
+    await page.locator("#reloading").waitFor();
+    assert.equal(await page.isVisible("#all"), false);
+    await page.getByRole("button", { name: "Enter token" }).click();
+    await page.fill("#token", Rescue);
+    await page.keyboard.press("Enter");
+    await Promise.all([page.waitForEvent("load"), s1.start("--acl-file", join(folder, "rescue.json"))]);
+    await says(page, "headline", "No leader");
+  });
 }, "--acl"));

@@ -2,7 +2,7 @@
 
 import { blame, byId, say, show } from "./dom.js";
 import { closeVariable, discardVariable } from "./editor.js";
-import { ask, setToken, token } from "./feed.js";
+import { ask, setToken, token, untilServed } from "./feed.js";
 
 // Until the server says otherwise, it may need a token.
 let hasTokens = true;
@@ -68,9 +68,13 @@ export async function askForToken(refusal) {
   byId("token").focus();
 }
 
-// A new page has nothing that was read or typed with the previous token.
-const use = secret => closeVariable(() => {
+// A new page has nothing that was read or typed with the previous token. Without its server, the browser would show an error.
+const use = secret => closeVariable(async () => {
   setToken(secret);
+  byId("token").value = "";
+  document.body.classList.add("reloading");
+  update();
+  await untilServed();
   location.reload();
 });
 

@@ -42,6 +42,14 @@ export async function ask(method, path, body, signal = AbortSignal.timeout(metho
   }
 }
 
+/** Waits until the server, and not only its proxy, responds to a request for this page. */
+export async function untilServed() {
+  const isServed = ({ status }) => status > 0 && status < 500;
+  while (!isServed(await ask("GET", "./"))) {
+    await new Promise(resolve => setTimeout(resolve, PauseMin));
+  }
+}
+
 /**
  * Calls `take` with each message, and `lost` when the connection is lost, with the text and status of an error; then connects
  * again. Ends when the server refuses, with its text. A page in the background only asks now and then: a browser has six
