@@ -121,6 +121,9 @@ internal static class ClusterReader
             Explanation = (await explanation).TryRead(static json => json),
             Self = (await self).TryRead(static json => json) ?? JsonFields.None,
             MissingPermission = (await primary).Status == 403 ? needed : null,
+
+            // The member list itself needs no leader.
+            IsTokenUnchecked = (await members).Status == 500,
             TimeoutProblem = Array.Find(all, static response => response.IsTimeout)?.Problem,
         };
 

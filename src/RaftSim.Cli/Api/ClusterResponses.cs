@@ -62,6 +62,9 @@ internal sealed record ClusterResponses
     /// <summary>The permission that the token lacks for the most useful request; null if it was not denied.</summary>
     public string? MissingPermission { get; init; }
 
+    /// <summary>Whether the server could not check the token, because it has had no leader since its start.</summary>
+    public bool IsTokenUnchecked { get; init; }
+
     /// <summary>The description of a timeout that has left a part missing; null if no request timed out.</summary>
     public string? TimeoutProblem { get; init; }
 

@@ -128,6 +128,9 @@ internal sealed record ServerOverview
     /// <summary>Why it has no vote; empty for a voter.</summary>
     public string NonVoterReason { get; init; } = "";
 
+    /// <summary>Why the leader would refuse to remove it; empty if it would not.</summary>
+    public string RemovalObstacle { get; init; } = "";
+
     /// <summary>The consequences of removing it; empty unless <see cref="ClusterOverview.IsReported"/>.</summary>
     public IReadOnlyList<string> RemovalCosts { get; init; } = [];
 

@@ -21,7 +21,9 @@ internal static class OverviewBuilder
         IReadOnlyDictionary<string, LocalServerState> halted)
     {
         PolledFacts polled = new(view, agent, report, halted);
-        ClusterStatus status = new(polled.ToFacts(settings?.Config));
+
+        // Only the browser knows at which URL it reaches this server, so the page fills that in.
+        ClusterStatus status = new(polled.ToFacts(settings?.Config)) { AddressOption = " -address=URL" };
         AutopilotState? state = polled.Report?.State;
         RaftStatus raft = agent.Status;
         return view with
@@ -93,6 +95,7 @@ internal static class OverviewBuilder
             Reason = polled.HaltOf(server.Label) ?? (isConfirmed ? explanation!.HealthReason : ""),
             Outlook = server.Outlook is ServerExplanation.NothingToDo ? "" : server.Outlook,
             NonVoterReason = server.NonVoterReason,
+            RemovalObstacle = MembershipCosts.ObstacleToRemoval(status, server),
             RemovalCosts = [.. MembershipCosts.OfRemoval(status, server)],
             Zone = server.Zone,
             IsReadReplica = server.Role is "replica",

@@ -63,6 +63,9 @@ internal sealed record ClusterFacts
     /// <summary>The permission that the token lacks for the most useful request.</summary>
     public string? MissingPermission { get; init; }
 
+    /// <summary>Whether the server could not check the token, because it has had no leader since its start.</summary>
+    public bool IsTokenUnchecked { get; init; }
+
     /// <summary>The <see cref="Reasons"/> why the queried server itself is outside its cluster.</summary>
     public MembershipReason[] OwnReasons => [.. Reasons.Where(static reason => reason.Kind != MembershipReasonKind.Stranger)];
 

@@ -6,17 +6,30 @@ namespace RaftSim.Http.Verdict;
 /// <summary>Says what a change of membership would do to the cluster.</summary>
 internal static class MembershipCosts
 {
+    /// <summary>Says why the leader would refuse to remove a server of the Raft configuration; empty if it would not.</summary>
+    public static string ObstacleToRemoval(ClusterStatus status, StatusServer server)
+    {
+        if (status is not { HasHealthReport: true, Voters: { } voters } || !server.IsVoter)
+        {
+            return "";
+        }
+
+        if (voters == 1)
+        {
+            return $"{server.Name} is the only voter: it cannot be removed.";
+        }
+
+        int running = status.Peers.Count(other => other != server && other is { IsVoter: true, IsDown: false });
+        return running < AutopilotEngine.Quorum(voters - 1)
+            ? $"{server.Name} cannot be removed now: too few of the other voters run. Start or remove the failed ones first."
+            : "";
+    }
+
     /// <summary>Returns the consequences of removing a server of the Raft configuration; empty without a health report.</summary>
     public static IEnumerable<string> OfRemoval(ClusterStatus status, StatusServer server)
     {
-        if (status is not { HasHealthReport: true, Voters: { } voters })
+        if (status is not { HasHealthReport: true, Voters: { } voters } || ObstacleToRemoval(status, server) is not "")
         {
-            yield break;
-        }
-
-        if (server.IsVoter && voters == 1)
-        {
-            yield return $"{server.Name} is the only voter: it cannot be removed.";
             yield break;
         }
 
@@ -25,7 +38,7 @@ internal static class MembershipCosts
         {
             false => $"{server.Name} is not a voter: removing it does not change the failure tolerance.",
             _ when working < AutopilotEngine.Quorum(voters - 1) =>
-                $"{server.Name} is a voter. Without it too few healthy voters are left, and the cluster stops.",
+                $"{server.Name} is a voter. Without it too few healthy voters are left, and the cluster may stop.",
             _ => $"{server.Name} is a voter. Without it the cluster {DescribeTolerance(status, voters - 1, working)}.",
         };
 
@@ -36,7 +49,8 @@ internal static class MembershipCosts
 
         if (!server.IsDown)
         {
-            yield return $"{server.Name} keeps running outside the cluster. \"raftsim server leave\" removes and stops it.";
+            yield return $"{server.Name} keeps running outside the cluster. To remove and stop it, run "
+                + "\"raftsim server leave\" with its HTTP address in -address.";
         }
     }
 

@@ -11,9 +11,18 @@ namespace RaftSim.Http.Verdict;
 internal static class StatusAdvice
 {
     private const string RetryAfterElection = "An election may be in progress: retry in a few seconds.";
+    private const string BringDataBack =
+        "If this server had data, as on a volume that is not mounted, bring that back: raftsim help missing-data";
 
     // An election takes about a second, which is no reason to alert an operator.
     private static readonly Duration _electionMax = Duration.Seconds(5);
+
+    // Such a server withholds its reasons, which would name a voter without data.
+    private static readonly string[] _withoutTokenCheck =
+    [
+        "A voter that runs without its data, as on a volume that is not mounted, cannot vote: raftsim help missing-data",
+        "This server cannot check your token without a leader. To see more, restart it with a management token in --acl-file.",
+    ];
 
     /// <summary>Returns the suggestions, most urgent first; empty if no action is needed.</summary>
     public static IEnumerable<string> For(ClusterStatus status)
@@ -41,7 +50,7 @@ internal static class StatusAdvice
         { Facts.OwnReasonKind: MembershipReasonKind.Removed } => Urgency.AskAnother,
         { Facts.OwnReasonKind: MembershipReasonKind.Copy or MembershipReasonKind.Refused or MembershipReasonKind.Split }
             or { HasMissedRecovery: true } or { Facts.PendingSkip: not null } or { Diverged: [_, ..] } => Urgency.Now,
-        { Facts.HasEmptyConfiguration: true } => Urgency.NotInUse,
+        { Facts.HasEmptyConfiguration: true } => Urgency.NoCluster,
         { Verdict: StatusVerdict.NoLeader } when IsOutside(status) => Urgency.AskAnother,
         { Verdict: StatusVerdict.NoLeader } => IsElecting(status) ? Urgency.Wait : Urgency.Now,
 
@@ -70,6 +79,7 @@ internal static class StatusAdvice
         {
             return
             [
+                .. status.Facts.HasEmptyConfiguration ? [BringDataBack] : Array.Empty<string>(),
                 "If the cluster is new, start its other servers, and query each with -address. Otherwise let this one join: "
                     + $"raftsim server join HOST:PORT{status.AddressOption}",
                 .. remedies,
@@ -80,8 +90,9 @@ internal static class StatusAdvice
         [
             .. StartVoters(status),
             .. remedies,
+            .. status.Facts.IsTokenUnchecked ? _withoutTokenCheck : [],
             "If a server stops again, its log says why.",
-            $"{status.QueriedServer} may be isolated or removed: check the network, and query the others with -address.",
+            $"Check the network, and query the others with -address, because {status.QueriedServer} may be isolated or removed.",
             $"If addresses have changed, restart all servers with their data and all new addresses in {SettingNames.Peers}.",
             "Only if the quorum is permanently lost: raftsim help lost-quorum",
         ];

@@ -21,8 +21,8 @@ internal enum Urgency
     /// <summary>The cluster does not serve, or its data is at risk.</summary>
     Now,
 
-    /// <summary>The queried server has never been in a cluster.</summary>
-    NotInUse,
+    /// <summary>The queried server has no data: it is new, or has lost its data directory.</summary>
+    NoCluster,
 
     /// <summary>The queried server is outside its cluster, so only another one can give a verdict.</summary>
     AskAnother,

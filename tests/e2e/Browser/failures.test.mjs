@@ -57,7 +57,8 @@ test("The page shows a verdict as text, and its precautions before a stop", () =
   const read = async () => (await fetch(`${server.url}/ui/state`)).json();
   await until(async () => (await read()).Now.IsReported);
   const state = await read(), [real] = state.Now.Servers, step = "The <b>first</b> step.";
-  const Servers = [real, { ...real, Id: "3", Name: "s3", Health: "diverged", IsFailing: true, Reason: "its state differs" }];
+  const Servers = [real, {
+    ...real, Id: "3", Name: "s3", Health: "diverged", IsFailing: true, Reason: "its state differs", RemovalObstacle: "" }];
   const Verdict = {
     Urgency: "Now", Summary: "The <b>verdict</b>", Voters: null, Reasons: ["<b>cause</b>"], Notes: ["<b>note</b>"],
     Next: [step, "The second."], Precautions: [step] };
@@ -86,7 +87,7 @@ const Failures = [
   [route => route.fulfill({ status: 500, body: "No cluster leader" }), "No cluster leader"],
 ];
 
-test("A failed request is shown as a failure", t => withCluster(1, async ([server]) => {
+test("A failed request is shown as a failure", t => withCluster(2, async ([server]) => {
   const part = (name, use) =>
     t.test(name, () => withPage(`${server.url}/ui/`, Looks.light, use, /net::ERR_FAILED|status of (429|50[024])/));
 

@@ -183,9 +183,12 @@ test("A removal states its cost and is carried out", () => withCluster(3, async 
   await servers[2].stop();
   await open(servers[0], Looks.light, async page => {
     await page.getByRole("button", { name: "Remove… s2" }).click();
-    await says(page, "question-cost", "s2 is a voter. Without it");
+    await says(page, "question-obstacle", "s2 cannot be removed now");
+    assert.equal(await page.getAttribute("#question-yes", "aria-disabled"), "true");
+    await says(page, "advice", `raftsim server force-leave s3 -address=${servers[0].url}`);
     await page.keyboard.press("Escape");
     await page.getByRole("button", { name: "Remove… s3" }).click();
+    await says(page, "question-cost", "s3 is a voter. Without it");
     await agree(page);
     await says(page, "gone", "s3 was removed");
     assert.equal(await row(page, "s3").count(), 0);

@@ -9,7 +9,7 @@ const row = (page, name) => page.getByRole("row").filter({ has: page.getByText(n
 test("Servers that wait for init say so, and the page follows their start", () => withWaitingServers(2, ([s1]) =>
   withPage(`${s1.url}/ui/`, Looks.light, async page => {
     await says(page, "advice", "storage init");
-    assert.equal(await page.textContent("#act"), "Not in use");
+    assert.equal(await page.textContent("#act"), "No cluster");
     await shot(page, "waits-for-init");
     assert.equal((await raftsim("storage", "init", "--data-dir", s1.data)).code, 0);
     await says(page, "headline", "Healthy: 2 servers, 2 voters");

@@ -27,3 +27,16 @@ test("An upgrade shows each build, why a server has no vote, and the step that i
       await shot(page, "upgrade");
     });
   }, "--enable-custom-upgrades"));
+
+test("A migration with zones names the old read replica that it waits for, and promises no failover to a spare", () =>
+  withCluster(1, async ([s1], join) => {
+    await s1.stop();
+    await s1.start("--redundancy-zone", "a", "--upgrade-version", "1.0.0");
+    await join("--redundancy-zone", "b", "--upgrade-version", "1.0.0", "--non-voting-server");
+    await join("--redundancy-zone", "a", "--upgrade-version", "2.0.0");
+    await withPage(`${s1.url}/ui/`, Looks.light, async page => {
+      await says(page, "advice", "read replica");
+      assert.notEqual(await page.textContent("#act"), "Nothing to do");
+      await says(page, "zones", "no spare could take over");
+    }, /status of 500/);
+  }, "--enable-redundancy-zones", "--enable-custom-upgrades", "--server-stabilization-time", "1s"));

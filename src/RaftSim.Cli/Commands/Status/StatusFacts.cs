@@ -36,6 +36,7 @@ internal static class StatusFacts
             Upgrade = responses.Health is { } health ? UpgradeOf(health.Json["Upgrade"]) : null,
             NoLeaderCause = responses.NoLeaderCause,
             MissingPermission = responses.MissingPermission,
+            IsTokenUnchecked = responses.IsTokenUnchecked,
         };
     }
 

@@ -11,7 +11,7 @@ const Looks = {
   Later: ["warn", "No hurry"],
   Soon: ["warn", "Act soon"],
   Now: ["bad", "Act now"],
-  NotInUse: ["old", "Not in use"],
+  NoCluster: ["warn", "No cluster"],
   AskAnother: ["old", "Check another server"],
 };
 
@@ -31,14 +31,19 @@ export function showBanner(now, time, lost) {
   say(byId("spoken"), `${banner.act}. ${banner.title}${from}.`);
 }
 
-function verdictOf({ Verdict, Region, NoLeaderSince, IsRemoved }) {
+function verdictOf({ Verdict, Region, NoLeaderSince, IsRemoved, Halt }) {
   const [tone, act] = Looks[Verdict.Urgency];
+
+  // A copied command must reach this cluster, and not the default one. A halted server takes no command.
+  const address = Halt ? "URL_OF_ANOTHER_SERVER" : new URL("..", location.href).href.slice(0, -1);
+  const addressed = text => text.replaceAll(" -address=URL", () => ` -address=${address}`);
   const details = [
     ...Verdict.Reasons.map(reason => `Reason: ${plainText(reason, Region)}`),
     ...Verdict.Voters ? [`Voters: ${Verdict.Voters}`] : [],
-    ...Verdict.Notes.map(note => `Note: ${note}`),
+    ...Verdict.Notes.map(note => `Note: ${addressed(note)}`),
   ];
-  return { tone, act, title: Verdict.Summary, since: IsRemoved ? null : NoLeaderSince, details, steps: Verdict.Next };
+  const steps = Verdict.Next.map(addressed);
+  return { tone, act, title: Verdict.Summary, since: IsRemoved ? null : NoLeaderSince, details, steps };
 }
 
 function outageOf(now, time, lost) {

@@ -17,8 +17,8 @@ function about(now, { Id, Name }, describe) {
   return server ? describe(server) : { obstacle: `${Name} is no longer in the cluster.` };
 }
 
-export const costOfRemoval = (now, chosen) =>
-  about(now, chosen, server => ({ costs: [...now.Verdict.Precautions, ...server.RemovalCosts] }));
+export const costOfRemoval = (now, chosen) => about(now, chosen, server =>
+  ({ obstacle: server.RemovalObstacle, costs: [...now.Verdict.Precautions, ...server.RemovalCosts] }));
 
 export const costOfTransfer = (now, chosen) => about(now, chosen, server => {
   if (server.Id === now.Leader) {

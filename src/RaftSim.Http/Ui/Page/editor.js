@@ -226,6 +226,9 @@ function costOfDeletion(now, variable) {
   if (now.IsBlind) {
     return { obstacle: obstacleText(now) };
   }
+  if (!now.Leader) {
+    return { obstacle: "Nothing can be deleted while there is no leader." };
+  }
   if (!current || current.Lock) {
     return { obstacle: current ? "It has been locked." : "It has been deleted." };
   }

@@ -156,6 +156,10 @@ const goneText = ({ Gone }, time) => Gone.length === 0 ? ""
     + `${spansText(Gone.map(server => time - server.Time))} ago.`;
 
 function zonesText(now) {
+  // Autopilot's figures for zones count a spare even if no leader would be left to promote it.
+  if (now.FailureTolerance === 0 && now.Zones.some(zone => zone.FailureTolerance > 0)) {
+    return "Zones: the failure of a voter stops the cluster now, so no spare could take over.";
+  }
   const zones = groupsOf(now.Zones, zone => zone.FailureTolerance).map(group =>
     `${shortListText(group.map(zone => zone.Name))} can ${group.length > 1 ? "each " : ""}`
     + `lose ${count(group[0].FailureTolerance, "server")}`);

@@ -37,14 +37,34 @@ public sealed class ClusterStatusTests
     [InlineData("VVVVV", "s2", "s2 is a voter. Without it the cluster survives 1 more failure.")]
     [InlineData("VVVVv", "s2", "s2 is a voter. Without it the cluster survives no further failure.")]
     [InlineData("VVVV", "s2", "s2 is a voter. Without it the cluster survives 1 more failure, as before.")]
-    [InlineData("VVv", "s2", "s2 is a voter. Without it too few healthy voters are left, and the cluster stops.")]
     [InlineData("VVv", "s3", "s3 is a voter. Without it the cluster survives no further failure, as before.")]
-    [InlineData("V", "s1", "s1 is the only voter: it cannot be removed.")]
     [InlineData("VVVN", "s4", "s4 is not a voter: removing it does not change the failure tolerance.")]
     public void A_removal_is_described_by_the_failure_tolerance_that_it_leaves(string servers, string name, string cost)
     {
         ClusterStatus status = new(FactsOf(servers));
         Assert.Equal(cost, MembershipCosts.OfRemoval(status, status.Peers.Single(server => server.Name == name)).First());
+    }
+
+    [Theory]
+    [InlineData("V", "s1", "s1 is the only voter: it cannot be removed.")]
+    [InlineData("VVv", "s1", "s1 cannot be removed now: too few of the other voters run.")]
+    [InlineData("VVVvv", "s2", "s2 cannot be removed now: too few of the other voters run.")]
+    public void A_removal_that_the_leader_refuses_has_an_obstacle_and_no_consequences(string servers, string name, string text)
+    {
+        ClusterStatus status = new(FactsOf(servers));
+        StatusServer removed = status.Peers.Single(server => server.Name == name);
+        Assert.StartsWith(text, MembershipCosts.ObstacleToRemoval(status, removed), StringComparison.Ordinal);
+        Assert.Empty(MembershipCosts.OfRemoval(status, removed));
+    }
+
+    [Fact]
+    public void A_removal_that_leaves_unhealthy_voters_may_stop_the_cluster()
+    {
+        ClusterStatus status =
+            new(With(FactsOf("VVV"), "s3", static one => one with { Health = one.Health! with { IsHealthy = false } }));
+        Assert.Equal(
+            "s2 is a voter. Without it too few healthy voters are left, and the cluster may stop.",
+            MembershipCosts.OfRemoval(status, status.Peers.Single(static server => server.Name is "s2")).First());
     }
 
     [Theory]
@@ -59,8 +79,9 @@ public sealed class ClusterStatusTests
         WithoutLeader(FactsOf("VVV")) with { Leader = "s1:1", IsLeaderNew = true }, "Wait", "Unknown: the leader is new");
 
     [Fact]
-    public void A_server_without_a_configuration_is_not_in_use() => AssertVerdict(
-        new() { QueriedServer = "s1", HasEmptyConfiguration = true }, "NotInUse", "s1 is not part of a cluster");
+    public void A_server_without_a_configuration_may_lack_its_volume() => AssertVerdict(
+        new() { QueriedServer = "s1", HasEmptyConfiguration = true }, "NoCluster",
+        "s1 is not part of a cluster If this server had data, as on a volume that is not mounted");
 
     [Fact]
     public void A_server_outside_its_configuration_refers_to_another() => AssertVerdict(

@@ -135,6 +135,17 @@ public sealed class StatusScreenTests
             Screen(responses with { Leader = "", Health = null }));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_server_that_cannot_check_the_token_refers_to_missing_data_and_the_ACL_file(bool isUnchecked)
+    {
+        ClusterResponses responses = ResponsesOf(new("n1"), new("n2"), new("n3"));
+        string screen = Screen(responses with { Leader = "", Health = null, Members = null, IsTokenUnchecked = isUnchecked });
+        Assert.Equal(isUnchecked, screen.Contains("missing-data", StringComparison.Ordinal));
+        Assert.Equal(isUnchecked, screen.Contains("--acl-file", StringComparison.Ordinal));
+    }
+
     // A remedy of a server may be longer than the screen. Without a leader, other advice comes before and after it.
     [Theory]
     [InlineData(true, 0)]
