@@ -84,7 +84,7 @@ internal sealed record ClusterOverview
 /// <param name="Summary">The verdict with its cause.</param>
 /// <param name="Voters">How many voters are healthy and needed; <see langword="null"/> if that is not known.</param>
 /// <param name="Reasons">Why servers are outside their cluster; then a pending skip, and each divergence.</param>
-/// <param name="Notes">Why autopilot is blocked, and its notes.</param>
+/// <param name="Notes">What autopilot does or waits for, and its notes.</param>
 /// <param name="Next">The operator's next steps.</param>
 /// <param name="Precautions">The steps that come before the stop or removal of any server.</param>
 /// <param name="JoinCosts">The consequences of joining a server.</param>

@@ -70,7 +70,7 @@ internal static class OverviewBuilder
         status.Summary,
         status.VoterSummary,
         [.. status.Reasons],
-        [.. AutopilotPlans.NotesOf(status).Prepend(status.Facts.Problem).Where(static note => note.Length > 0)],
+        [.. AutopilotPlans.Of(status).Where(static plan => plan is not AutopilotPlans.None), .. AutopilotPlans.NotesOf(status)],
         [.. StatusAdvice.For(status)],
         [.. StatusAdvice.PrecautionsFor(status)],
         [.. MembershipCosts.OfJoin(status)]);

@@ -103,6 +103,18 @@ test("A failed request is shown as a failure", t => withCluster(2, async ([serve
     }
   });
 
+  await part("A slow check shows that it is under way", async page => {
+    const { promise: held, resolve } = Promise.withResolvers();
+    await page.route("**/safe-to-stop?*", resolve);
+    await button(page, "Safe to stop? s1").click();
+    const route = await held;
+    assert.equal(await button(page, "Safe to stop? s1").textContent(), "Checking…");
+    await route.abort();
+    await says(page, "question-title", "Could not check");
+    await page.keyboard.press("Escape");
+    assert.equal(await button(page, "Safe to stop? s1").textContent(), "Safe to stop?");
+  });
+
   await part("It is no success, even if the question was closed meanwhile", async page => {
     await button(page, "Remove… s1").click();
     for (const [fail, text] of Failures) {

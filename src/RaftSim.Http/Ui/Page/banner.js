@@ -1,6 +1,6 @@
 // Draws the server's verdict on the cluster, or says that the page has none.
 
-import { byId, say } from "./dom.js";
+import { byId, make, say } from "./dom.js";
 import { clockText, plainText, spanText } from "./words.js";
 
 // The tone and the label for each value of Urgency.cs.
@@ -24,11 +24,19 @@ export function showBanner(now, time, lost) {
   say(byId("act"), banner.act);
   say(byId("headline"), banner.title + (banner.since === null ? "" : ` (for ${spanText(time - banner.since)})`));
   say(byId("detail"), banner.details.join("\n"));
-  say(byId("advice"), banner.steps.join("\n"));
+  showSteps(banner.steps.join("\n"));
 
   // Spoken only when it changes: no screen reader should count seconds.
   const from = banner.since === null ? "" : `, since ${clockText(banner.since, time)}`;
   say(byId("spoken"), `${banner.act}. ${banner.title}${from}.`);
+}
+
+// A line that ends with the dash of an option would be typed with a space after it.
+function showSteps(text) {
+  if (byId("advice").textContent !== text) {
+    byId("advice").replaceChildren(...text.split(/(?<= )(-\S+)/).map((part, i) =>
+      i % 2 === 0 ? part : make("span", { className: "option", textContent: part })));
+  }
 }
 
 function verdictOf({ Verdict, Region, NoLeaderSince, IsRemoved, Halt }) {

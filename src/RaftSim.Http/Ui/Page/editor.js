@@ -41,13 +41,13 @@ export function openVariable(path, start = "") {
   });
 }
 
-function leave(next) {
+function leave(next, ...otherCosts) {
   const proceed = () => {
     next();
     changed();
   };
   if (isEdited()) {
-    const costs = [`The changes to ${typedPath() || "the new variable"} are not saved.`];
+    const costs = [`The changes to ${typedPath() || "the new variable"} are not saved.`, ...otherCosts];
     confirm(() => ({ title: "Discard your changes?", costs }), "Discard", () => {
       byId("question").close();
       proceed();
@@ -77,7 +77,7 @@ export function discardVariable() {
   }
 }
 
-/** Closes the variable and calls `next`. Asks first if that would discard what the user has typed. */
+/** Closes the variable and calls `next`, which reloads the page. Asks first if that would discard what the user has typed. */
 export function closeVariable(next) {
   if (open === null) {
     next();
@@ -85,7 +85,7 @@ export function closeVariable(next) {
     leave(() => {
       clear();
       next();
-    });
+    }, "The page starts anew, so other unsaved changes are lost, too.");
   }
 }
 

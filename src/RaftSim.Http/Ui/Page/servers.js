@@ -64,7 +64,7 @@ function fill(row, server, now, time, access) {
   offer(row.lead, access.MayManage && !isLeader && server.Votes && server.Answers && canAct);
   offer(row.check, server.Answers && canAct);
   row.check.setAttribute("aria-label", `Safe to stop? ${server.Name}`);
-  row.check.onclick = () => checkStop(server);
+  row.check.onclick = () => checkStop(server, row.check);
   offer(row.remove, access.MayManage && canAct && !server.IsOutside);
   row.lead.setAttribute("aria-label", `Make leader: ${server.Name}`);
   row.remove.setAttribute("aria-label", `Remove… ${server.Name}`);
@@ -81,8 +81,11 @@ const basisOf = now => JSON.stringify(
   [now.Leader, now.Obstacle, now.Verdict?.Precautions, now.Servers.map(server => [server.Id, server.Votes, server.IsFailing])]);
 
 // The check is not repeated by itself: each one makes the leader treat the server as stopping, which fails the checks of others.
-async function checkStop(server) {
+// While a voter is down, it takes seconds.
+async function checkStop(server, button) {
+  say(button, "Checking…");
   const reply = await ask("GET", `../v1/operator/safe-to-stop?server=${encodeURIComponent(server.Id)}`);
+  say(button, "Safe to stop?");
   const verdict = reply.json?.Verdict;
   if (byId("question").open) {
     return;

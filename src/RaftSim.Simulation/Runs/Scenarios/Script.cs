@@ -245,7 +245,7 @@ internal sealed class Script(SimBackend backend)
             since ??= backend.Now;
             if (backend.Now - since.Value >= forbidden.MaxDuration)
             {
-                throw ScenarioVerb.Failure($"{forbidden.Line}: but it was true at {(since.Value - StartedAt).Rounded()}"
+                throw ScenarioVerb.Failure($"{forbidden.Line}: but that happened at {(since.Value - StartedAt).Rounded()}"
                     + (forbidden.MaxDuration > Duration.Zero ? $", for at least {forbidden.MaxDuration}" : ""));
             }
 
