@@ -65,7 +65,7 @@ public sealed partial class RecoveryTopicTests
         "Before you start,Find the longest log,Recover one server,Let the servers rejoin,Read an archive,Restore an archive")]
     [InlineData("lost-quorum", "Before you start,Start the stopped voters,Count the lost voters,Find the intact servers,"
         + "Find the longest log,Recover one server,Let the servers rejoin,Replace the cluster,Restore an archive")]
-    [InlineData("missing-data", "Before you start,Replace the cluster,Restore an archive")]
+    [InlineData("missing-data", "Before you start,Let the servers rejoin,Replace the cluster,Restore an archive")]
     [InlineData("unusable-data", "Before you start,Start the stopped voters,Let the servers rejoin")]
     [InlineData("poison-command", "Before you start")]
     [InlineData("divergence", "Before you start")]
