@@ -70,7 +70,10 @@ internal static class OverviewBuilder
         status.Summary,
         status.VoterSummary,
         [.. status.Reasons],
-        [.. AutopilotPlans.Of(status).Where(static plan => plan is not AutopilotPlans.None), .. AutopilotPlans.NotesOf(status)],
+        [
+            .. AutopilotPlans.Of(status).Where(static plan => plan is not ServerExplanation.NothingToDo),
+            .. AutopilotPlans.NotesOf(status),
+        ],
         [.. StatusAdvice.For(status)],
         [.. StatusAdvice.PrecautionsFor(status)],
         [.. MembershipCosts.OfJoin(status)]);

@@ -7,9 +7,6 @@ namespace RaftSim.Http.Verdict;
 /// <summary>Describes what autopilot is doing or waiting for.</summary>
 internal static partial class AutopilotPlans
 {
-    /// <summary>The only plan if autopilot has none.</summary>
-    public const string None = "nothing to do";
-
     // Stands in for the server name, so that the plans of several servers can be compared.
     private const string Placeholder = "\0";
 
@@ -26,7 +23,7 @@ internal static partial class AutopilotPlans
             .GroupBy(static one => ElapsedPattern().Replace(one.Plan, ""), StringComparer.Ordinal)
             .Select(static group => Expand(group.First().Plan, StatusServer.NamesOf(group.Select(static one => one.Server))));
         string[] plans = [.. serverPlans.Prepend(status.Facts.Problem).Where(static plan => plan.Length > 0)];
-        return plans.Length > 0 ? plans : [None];
+        return plans.Length > 0 ? plans : [ServerExplanation.NothingToDo];
     }
 
     /// <summary>Returns one line per group of servers that have no vote for the same reason.</summary>

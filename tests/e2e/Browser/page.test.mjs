@@ -186,6 +186,7 @@ test("A removal states its cost and is carried out", () => withCluster(3, async 
     await says(page, "question-obstacle", "s2 cannot be removed now");
     assert.equal(await page.getAttribute("#question-yes", "aria-disabled"), "true");
     await says(page, "advice", `raftsim server force-leave s3 -address=${servers[0].url}`);
+    await says(page, "detail", "Note: kept s3");
     await page.keyboard.press("Escape");
     await page.getByRole("button", { name: "Remove… s3" }).click();
     await says(page, "question-cost", "s3 is a voter. Without it");

@@ -24,7 +24,6 @@ test("A program serves the page under a path prefix", t => withHosts(3, async (s
     const s4 = await join("--Raft:Version=1.1.0");
     await says(page, "upgrade-text", "(3 on 1.0.0, 1 on 1.1.0)");
     await says(page, "advice", "To continue the upgrade to 1.1.0, start");
-    await says(page, "detail", "Note: s4 ");
     await row(page, "s4").getByText("No vote: the migration to 1.1.0 awaits more servers").waitFor();
     await row(page, "s4").getByText("1.1.0", { exact: true }).waitFor();
     await row(page, "s1").getByText("1.0.0", { exact: true }).waitFor();

@@ -57,13 +57,14 @@ internal sealed class StatusScreen(Terminal terminal, bool isVerbose)
         : null;
 
     // The first remedy is never cut, even if the screen then scrolls. Older servers send remedies of more than 12 lines.
+    // Nor is any step without a leader, because the last one leads to the recovery.
     private IEnumerable<string> NextSteps(ClusterStatus status)
     {
         string[] steps = [.. StatusAdvice.For(status)];
         string[] throughRemedy = steps[..(Array.IndexOf(steps, status.Remedies.FirstOrDefault()) + 1)];
         int uncut = Lines(throughRemedy, _width - Indent, int.MaxValue).Length;
-        bool needsRepair = status.Verdict == StatusVerdict.NoLeader || status.Reasons.Any();
-        return Section("Next", steps, Math.Max(uncut + 1, needsRepair ? 12 : 6));
+        int height = Math.Max(uncut + 1, status.Reasons.Any() ? 12 : 6);
+        return Section("Next", steps, status.Verdict == StatusVerdict.NoLeader ? int.MaxValue : height);
     }
 
     private void Highlight(string line, StatusVerdict verdict)

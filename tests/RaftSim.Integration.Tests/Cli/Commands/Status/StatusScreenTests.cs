@@ -144,6 +144,7 @@ public sealed class StatusScreenTests
         string screen = Screen(responses with { Leader = "", Health = null, Members = null, IsTokenUnchecked = isUnchecked });
         Assert.Equal(isUnchecked, screen.Contains("missing-data", StringComparison.Ordinal));
         Assert.Equal(isUnchecked, screen.Contains("--acl-file", StringComparison.Ordinal));
+        Assert.EndsWith("raftsim help lost-quorum\n", screen, StringComparison.Ordinal);
     }
 
     // A remedy of a server may be longer than the screen. Without a leader, other advice comes before and after it.
