@@ -175,9 +175,12 @@ def breaks(old, new):
         now, present, text = new[what]
         if code != now:
             print(f"{what}: {code} became {now}: {text[:200]!r}")
-        is_broken = code in ("exit 0", "200", "204") and (code != now or fields - present)
+
+        # The OpenAPI document says that the fields of the web UI's state may change in any release.
+        missing = set() if what.startswith("GET /ui/state ") else fields - present
+        is_broken = code in ("exit 0", "200", "204") and (code != now or missing)
         if is_broken and what not in UPGRADE_STEPS:
-            yield f"{what}: {code} became {now}; missing fields: {sorted(fields - present)}"
+            yield f"{what}: {code} became {now}; missing fields: {sorted(missing)}"
         if not is_broken and what in UPGRADE_STEPS:
             yield f"{what}: its upgrade step is not needed"
 
