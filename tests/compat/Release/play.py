@@ -32,7 +32,7 @@ BODIES = {
     "/v1/acl/token": '{"Type":"management"}', "/autopilot/configuration": '{"CleanupDeadServers":false,"LastContactThreshold":"30s"}'}
 
 # Each case that breaks on purpose, with words of its upgrade step in the changelog.
-UPGRADE_STEPS: dict[str, str] = {"raftsim server: --single-server is gone": "Remove `--single-server`"}
+UPGRADE_STEPS: dict[str, str] = {}
 
 
 def program_of(tree):

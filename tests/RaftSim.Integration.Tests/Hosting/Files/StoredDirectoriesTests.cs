@@ -152,7 +152,7 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     [ClassData(typeof(Engines))]
     [Vetted]
     public Task Everything_that_the_last_release_stored_is_read_back(string engine) =>
-        Everything_that_a_release_stored_is_read_back("release-0.13.0", engine);
+        Everything_that_a_release_stored_is_read_back("release-0.14.0", engine);
 
     // Each log has twelve commands that were sent with OneCopy's default: through each server, with and without a session.
     [Theory]
@@ -295,6 +295,8 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     [InlineData("release-0.11.0", Engines.DotNext)]
     [InlineData("release-0.12.0", Engines.Builtin)]
     [InlineData("release-0.12.0", Engines.DotNext)]
+    [InlineData("release-0.13.0", Engines.Builtin)]
+    [InlineData("release-0.13.0", Engines.DotNext)]
     [InlineData("format-2", Engines.DotNext)]
     [InlineData("one-log", Engines.DotNext)]
     public async Task Everything_that_a_release_stored_is_read_back(string origin, string engine)
@@ -353,6 +355,7 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     [InlineData("release-0.11.0-builtin", Engines.Builtin)]
     [InlineData("release-0.12.0-builtin", Engines.Builtin)]
     [InlineData("release-0.13.0-builtin", Engines.Builtin)]
+    [InlineData("release-0.14.0-builtin", Engines.Builtin)]
     [InlineData("access-dotnext", Engines.DotNext)]
     [InlineData("variables-dotnext", Engines.DotNext)]
     [InlineData("release-0.2.0-dotnext", Engines.DotNext)]
@@ -367,6 +370,7 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     [InlineData("release-0.11.0-dotnext", Engines.DotNext)]
     [InlineData("release-0.12.0-dotnext", Engines.DotNext)]
     [InlineData("release-0.13.0-dotnext", Engines.DotNext)]
+    [InlineData("release-0.14.0-dotnext", Engines.DotNext)]
     [InlineData("format-2-dotnext", Engines.DotNext)]
     [InlineData("one-log-dotnext", Engines.DotNext)]
     public async Task One_server_of_an_earlier_release_is_inspected_and_recovered(string name, string engine)
