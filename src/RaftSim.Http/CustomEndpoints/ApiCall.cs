@@ -27,6 +27,9 @@ public sealed class ApiCall
         _request = request;
         Name = name;
         _endpoints = endpoints;
+
+        // GetIdempotencyKey finds the client's token here.
+        request.Context.Features.Set(this);
     }
 
     /// <summary>The ASP.NET context of the request.</summary>
@@ -34,6 +37,9 @@ public sealed class ApiCall
 
     /// <summary>The rest of the path after a mapped one that ends with a slash; otherwise empty.</summary>
     public string Name { get; }
+
+    /// <summary>The client. Throws <see cref="InvalidOperationException"/> until it is authorized.</summary>
+    internal ApiCaller Caller => new(RequireAuthorized());
 
     /// <summary>Creates an error whose body is one line of text.</summary>
     /// <param name="status">The status.</param>

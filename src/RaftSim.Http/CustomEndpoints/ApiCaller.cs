@@ -32,8 +32,8 @@ public sealed class ApiCaller
     internal ApiCaller(ClientIdentity client) => _client = client;
 
     /// <summary>
-    /// Identifies the client's token on every server, for example as the prefix of an idempotency key. It is the accessor, or for
-    /// a token from the settings a hash that does not reveal the secret. All clients without a token have the same id.
+    /// Identifies the client's token on every server, and is the default scope of its idempotency keys. It is the accessor, or
+    /// for a token from the settings a hash that does not reveal the secret. All clients without a token have the same id.
     /// </summary>
     public string TokenId => _client.Token switch
     {
@@ -41,6 +41,10 @@ public sealed class ApiCaller
         { Name.Length: > 0 } stored => stored.Name,
         { } configured => Convert.ToHexStringLower(SHA256.HashData(configured.Value.Hash)),
     };
+
+    /// <summary>Whether a token identifies the client.</summary>
+    internal bool HasToken =>
+        !ReferenceEquals(_client, ClientIdentity.AclsDisabled) && !ReferenceEquals(_client.Token, ClientIdentity.Anonymous);
 
     /// <summary>Whether the client has all permissions: it has a management token, or ACLs are disabled.</summary>
     public bool IsManagement => _client.Has(AclPermissions.Management);

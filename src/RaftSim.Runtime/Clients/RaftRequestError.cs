@@ -46,7 +46,7 @@ public enum RaftRequestError
 
     /// <summary>
     /// The command was applied before, with the same idempotency key, but its result was larger than
-    /// <see cref="Limits.IdempotencyResultBytesMax"/>, and was not kept.
+    /// <see cref="Limits.IdempotencyResultBytesMax"/>, and was not kept. Treat it as a success, and do not retry.
     /// </summary>
     AlreadyApplied = 41,
 }

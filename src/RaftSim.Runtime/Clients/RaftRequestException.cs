@@ -44,13 +44,14 @@ public sealed class RaftRequestException : Exception
         AwaitsUpgrade || Error is RaftRequestError.NoLeader or RaftRequestError.Unavailable or RaftRequestError.Busy;
 
     /// <summary>
-    /// The HTTP status with which a web service should respond. It is 500 if the outcome of the command is unknown.
+    /// The HTTP status with which a web service should respond. It is 500 if the outcome of the command is unknown. For
+    /// <see cref="RaftRequestError.AlreadyApplied"/> it is 208, a success, so that the client does not send the command again.
     /// </summary>
     public int HttpStatus => Error switch
     {
         _ when IsTransient => 503,
+        RaftRequestError.AlreadyApplied => 208,
         RaftRequestError.Refused => 400,
-        RaftRequestError.AlreadyApplied => 409,
         RaftRequestError.EventsLost => 410,
         RaftRequestError.TooLarge => 413,
         RaftRequestError.KeyReused => 422,

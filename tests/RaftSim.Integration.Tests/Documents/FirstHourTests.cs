@@ -54,23 +54,49 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task The_store_tells_its_caller_the_reason_of_a_refusal()
+    public async Task The_store_applies_a_retried_request_once_and_gives_the_reason_of_a_refusal()
     {
-        new PageCode(Page).Write(0, Path.Combine(_directory.Path, "Page.dll"));
-        Start(0, Run + "--urls http://127.0.0.1:5001 --Raft:Name s1 --Raft:Ephemeral true");
-        await _servers[0]!.Out.WaitForAsync("Now listening");
-        await SendAsync(0, "values/sky", put: "blue");
-        using HttpClient client = new(new SocketsHttpHandler { UseProxy = false });
-        using HttpRequestMessage request = new(HttpMethod.Put, WithPorts("http://127.0.0.1:5001/values/sky"))
+        await StartAloneAsync();
+        await SendAsync(0, "values/sky", put: new string('x', Limits.IdempotencyResultBytesMax + 1));
+        Assert.Equal((HttpStatusCode.OK, ""), await PutAsync("blue", "k"));
+        await SendAsync(0, "values/sky", put: "red");
+
+        Assert.Equal((HttpStatusCode.OK, ""), await PutAsync("blue", "k", "k"));
+        Assert.Equal((HttpStatusCode.OK, ""), await PutAsync("blue", "k"));
+        await RequireRefusalAsync(HttpStatusCode.UnprocessableEntity, "another command", "k");
+        await RequireRefusalAsync(HttpStatusCode.BadRequest, "different values", "a", "b");
+        await RequireRefusalAsync(HttpStatusCode.BadRequest, "too long", new string('k', Limits.IdempotencyKeyBytesMax));
+        Assert.Equal("red", await SendAsync(0, "values/sky"));
+
+        async Task RequireRefusalAsync(HttpStatusCode expected, string reason, params string[] keys)
         {
-            Headers = { { "Idempotency-Key", new string('k', Limits.IdempotencyKeyBytesMax) } },
-        };
+            (HttpStatusCode status, string text) = await PutAsync("green", keys);
+            Assert.Equal(expected, status);
+            Assert.Contains(reason, $"{JsonNode.Parse(text)!["detail"]}", StringComparison.Ordinal);
+        }
 
-        using HttpResponseMessage response = await client.SendAsync(request).DefaultTimeout();
+        async Task<(HttpStatusCode, string)> PutAsync(string value, params string[] keys)
+        {
+            using HttpClient client = new(new SocketsHttpHandler { UseProxy = false });
+            using HttpRequestMessage request = new(HttpMethod.Put, WithPorts("http://127.0.0.1:5001/values/sky"));
+            request.Headers.Add("Idempotency-Key", keys);
+            request.Content = new StringContent(value);
+            using HttpResponseMessage response = await client.SendAsync(request).DefaultTimeout();
+            return (response.StatusCode, await response.Content.ReadAsStringAsync());
+        }
+    }
 
-        Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
-        JsonNode problem = JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
-        Assert.Contains("idempotency key", $"{problem["detail"]}", StringComparison.Ordinal);
+    // Only in a process of its own has no other test scraped before.
+    [Fact]
+    public async Task The_first_scrape_has_the_earlier_writes()
+    {
+        await StartAloneAsync();
+        await SendAsync(0, "values/sky", put: "blue");
+        await SendAsync(0, "values/sea", put: "green");
+
+        Assert.Contains(
+            """raftsim_raftsim_requests{kind="ProposeRequest",outcome="Done",server="s1"} 2""",
+            (await SendAsync(0, "v1/metrics?format=prometheus")).Split('\n'));
     }
 
     [Fact]
@@ -243,6 +269,13 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
         await _servers[i]!.KillAsync();
         await _servers[i]!.DisposeAsync();
         _servers[i] = null;
+    }
+
+    private async Task StartAloneAsync()
+    {
+        new PageCode(Page).Write(0, Path.Combine(_directory.Path, "Page.dll"));
+        Start(0, Run + "--urls http://127.0.0.1:5001 --Raft:Name s1 --Raft:Ephemeral true");
+        await _servers[0]!.Out.WaitForAsync("Now listening");
     }
 
     private async Task FormAsync()

@@ -9,7 +9,7 @@ namespace RaftSim.Server;
 /// </summary>
 /// <param name="Value">
 /// The key: 1 to <see cref="Limits.IdempotencyKeyBytesMax"/> bytes in UTF-8. All clients of a cluster share the keys, so prefix
-/// one that a user has chosen with that user's name.
+/// one that a user has chosen with that user's id. In a web service, <c>HttpContext.GetIdempotencyKey</c> does that.
 /// </param>
 public sealed record IdempotencyKey(string Value)
 {

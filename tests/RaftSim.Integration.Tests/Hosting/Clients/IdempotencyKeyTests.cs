@@ -109,7 +109,7 @@ public sealed partial class IdempotencyKeyTests
 
         Assert.Equal(kept, (await client.ApplyAsync(kept, new IdempotencyKey("kept")).DefaultTimeout()).ToArray());
         await RequireAsync(large, "kept", RaftRequestError.KeyReused, 422, StatusCode.AlreadyExists);
-        await RequireAsync(large, "large", RaftRequestError.AlreadyApplied, 409, StatusCode.OutOfRange);
+        await RequireAsync(large, "large", RaftRequestError.AlreadyApplied, 208, StatusCode.OutOfRange);
         await RequireAsync(kept, "third", RaftRequestError.Busy, 503, StatusCode.ResourceExhausted);
         await RequireAsync(kept, "", RaftRequestError.Refused, 400, StatusCode.FailedPrecondition);
 
