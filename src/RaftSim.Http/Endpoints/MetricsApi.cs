@@ -8,9 +8,10 @@ namespace RaftSim.Http;
 /// <summary>
 /// <c>GET /v1/metrics</c>: returns metrics as JSON in Nomad's format, or as Prometheus text.
 /// </summary>
-internal sealed class MetricsApi(ApiPipeline api, OperatorApiOptions options) : IDisposable
+internal sealed class MetricsApi(ApiPipeline api, OperatorApiOptions options)
 {
-    private readonly Lazy<PrometheusText> _prometheus = new(static () => new PrometheusText());
+    // Collecting starts now, so that the first scrape has everything that happens before it.
+    private readonly MeterCollector? _instruments = options.ServesPrometheus ? MeterCollector.OfServers() : null;
 
     /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group) =>
@@ -21,15 +22,6 @@ internal sealed class MetricsApi(ApiPipeline api, OperatorApiOptions options) : 
         ? RespondAsync(request)
         : Task.FromResult(ApiPipeline.WrongMethod));
 
-    /// <summary>Stops collecting metrics for Prometheus.</summary>
-    public void Dispose()
-    {
-        if (_prometheus.IsValueCreated)
-        {
-            _prometheus.Value.Dispose();
-        }
-    }
-
     private async Task<ApiResult> RespondAsync(ApiRequest request)
     {
         if (request.Query.First("format") is not "prometheus")
@@ -38,13 +30,8 @@ internal sealed class MetricsApi(ApiPipeline api, OperatorApiOptions options) : 
                 MetricsBody.Encode(await MetricsSnapshot.CollectAsync(request).ConfigureAwait(false), request.IsPretty));
         }
 
-        if (!options.ServesPrometheus)
-        {
-            return ApiResult.Error(StatusCodes.Status415UnsupportedMediaType, "Prometheus is not enabled");
-        }
-
-        PrometheusText prometheus = _prometheus.Value;
-        MetricsSnapshot metrics = await MetricsSnapshot.CollectAsync(request).ConfigureAwait(false);
-        return await prometheus.WriteAsync(metrics, request.Context.RequestAborted).ConfigureAwait(false);
+        return _instruments is null
+            ? ApiResult.Error(StatusCodes.Status415UnsupportedMediaType, "Prometheus is not enabled")
+            : PrometheusText.Of(await MetricsSnapshot.CollectAsync(request).ConfigureAwait(false), _instruments);
     }
 }

@@ -74,6 +74,10 @@ public sealed partial class ServerMetrics
         Observe("raftsim.apply.queue.depth", "{batch}", "Batches and queries waiting for the state machine thread.",
             () => _sources.Apply()?.QueueDepth);
         Observe("raftsim.sessions", "{session}", "Open client sessions.", () => _sources.Apply()?.SessionCount);
+        Observe("raftsim.idempotency.keys", "{key}", "Live idempotency keys, as of the last applied command.",
+            () => _sources.Apply()?.KeyCount);
+        StatusGauge("raftsim.idempotency.keys_max", "{key}", "The setting IdempotencyKeysMax. The leader's value decides.",
+            _ => _options.IdempotencyKeysMax);
         Observe("raftsim.certificate.remaining", "s", "Time until the first certificate in the chain expires.",
             () => (long?)_sources.Transport()?.Options.Certificates?.TimeLeft.TotalSeconds);
         _meter.CreateObservableGauge("raftsim.transport.queue.depth", MeasureTransport, "{message}",

@@ -138,11 +138,13 @@ public sealed partial class ServerMetrics : IDisposable
 
     internal long? BeginRequest() => Start(_requestSeconds.Enabled);
 
-    /// <summary>Whether a listener needs <see cref="RecordReply"/>.</summary>
-    internal bool MeasuresRequests => _requests.Enabled || _requestSeconds.Enabled;
-
     internal void RecordReply(ServerRequest request, ServerReply reply, long? requestedAt)
     {
+        if (!_requests.Enabled && !_requestSeconds.Enabled)
+        {
+            return;
+        }
+
         var kind = new KeyValuePair<string, object?>("kind", request.GetType().Name);
         string? outcome = reply is ErrorReply error ? Enum.GetName(error.Kind) : "Done";
         _requests.Add(1, _server, kind, new("outcome", outcome));

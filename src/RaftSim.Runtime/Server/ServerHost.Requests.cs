@@ -32,7 +32,6 @@ public sealed partial class ServerHost
             return Task.FromCanceled<ServerReply>(cancellationToken);
         }
 
-        long? startedAt = _metrics.BeginRequest();
         Call call = new(this, request);
         if (Post(call) is { } rejection)
         {
@@ -40,7 +39,7 @@ public sealed partial class ServerHost
         }
 
         call.RegisterCancellation(cancellationToken);
-        Task<ServerReply> replyTask = _metrics.MeasuresRequests ? MeasureAsync(call, startedAt) : call.Task;
+        Task<ServerReply> replyTask = call.Task;
         return request switch
         {
             GetAgentRequest => AddSetupAsync(replyTask),
@@ -88,13 +87,6 @@ public sealed partial class ServerHost
                 Stats = _metrics.Leader.Read(_clock.Now),
             }
             : reply;
-    }
-
-    private async Task<ServerReply> MeasureAsync(Call call, long? startedAt)
-    {
-        ServerReply reply = await call.Task.ConfigureAwait(false);
-        _metrics.RecordReply(call.Request, reply, startedAt);
-        return reply;
     }
 
     // Posts a call to the server. Returns an error if it is rejected.
@@ -198,6 +190,7 @@ public sealed partial class ServerHost
     private sealed class Call(ServerHost host, ServerRequest request)
         : TaskCompletionSource<ServerReply>(TaskCreationOptions.RunContinuationsAsynchronously)
     {
+        private readonly long? _startedAt = host._metrics.BeginRequest();
         private CancellationTokenRegistration _cancellation;
 
         public ServerRequest Request { get; } = request;
@@ -232,6 +225,7 @@ public sealed partial class ServerHost
         public void Complete(ServerReply reply)
         {
             _cancellation.Unregister();
+            host._metrics.RecordReply(Request, reply, _startedAt);
             SetResult(reply);
         }
 

@@ -7,6 +7,9 @@ namespace RaftSim.Runtime;
 /// <summary>The log messages of the server host.</summary>
 internal static partial class ServerLog
 {
+    private const string KeyTableAdvice = "Raise " + nameof(CommonServerOptions.IdempotencyKeysMax)
+        + " on every server, up to {HighestLimit}, or use fewer keys or a shorter " + nameof(IdempotencyKey.Lifetime);
+
     [LoggerMessage(1, LogLevel.Information, "{Server} listens on {Address}; data in {Folder}")]
     public static partial void Starting(ILogger logger, string server, ServerAddress address, string folder);
 
@@ -44,6 +47,15 @@ internal static partial class ServerLog
 
     [LoggerMessage(15, LogLevel.Warning, "{Server} may lose data in JSON: {Problem}")]
     public static partial void TypeProblem(ILogger logger, string server, string problem);
+
+    [LoggerMessage(60, LogLevel.Warning,
+        "The table of idempotency keys on {Server} is nearly full, with {Count} of {Limit} keys. " + KeyTableAdvice)]
+    public static partial void KeyTableNearlyFull(ILogger logger, string server, int count, int limit, int highestLimit);
+
+    [LoggerMessage(61, LogLevel.Warning,
+        "The table of idempotency keys on {Server} is full, with {Count} of {Limit} keys, so a command with a new key gets Busy. "
+        + KeyTableAdvice)]
+    public static partial void KeyTableFull(ILogger logger, string server, int count, int limit, int highestLimit);
 
     [LoggerMessage(50, LogLevel.Error, "The state machine of {Server} has thrown for the command at index {Index}")]
     public static partial void CommandFailed(ILogger logger, string server, LogIndex index, Exception exception);

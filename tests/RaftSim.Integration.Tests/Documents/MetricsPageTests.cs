@@ -17,7 +17,7 @@ public sealed partial class MetricsPageTests
 
         | to read the metrics with | do this |
         |---|---|
-        | Prometheus | Scrape `/v1/metrics?format=prometheus`. The server starts measuring at the first scrape. |
+        | Prometheus | Scrape `/v1/metrics?format=prometheus`. Counters run from the start of the HTTP API. |
         | OpenTelemetry | Start the server with `--otlp http://collector:4317`, or set the usual `OTEL_…` variables. |
         | a terminal | Run `dotnet-counters monitor --name raftsim --counters RaftSim`. |
         | your own program | Call `AddMeter("RaftSim")` where you configure OpenTelemetry's metrics. |

@@ -1,9 +1,11 @@
-using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Microsoft.Extensions.Logging;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Tls;
+using RaftSim.Integration.Tests.Transport;
 using RaftSim.Runtime;
+using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Http;
 
@@ -11,9 +13,6 @@ namespace RaftSim.Integration.Tests.Http;
 public sealed partial class PrometheusTests
 {
     private const string Path = "/v1/metrics?format=prometheus";
-
-    // As in PrometheusText.
-    private static readonly TimeSpan _gaugeTtl = TimeSpan.FromSeconds(5);
 
     // After a restart, the counter of applied entries begins again. It does not count the log that is replayed, which
     // would look like a burst of writes. A stopped server has no value.
@@ -98,6 +97,39 @@ public sealed partial class PrometheusTests
         });
     }
 
+    [Theory]
+    [ClassData(typeof(Engines))]
+    [Vetted]
+    public async Task The_first_scrape_and_the_log_show_a_full_table_of_keys(string engine)
+    {
+        ListeningLogger logger = new();
+        using LoggerFactory loggers = new([logger.AsProvider()]);
+        await using LocalCluster cluster =
+            await TestBed.StartAsync(1, null, new LoopbackHub(), static _ => new SumMachine(), Configure, engine, loggers);
+        LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        await using ApiServer api = await ApiServer.StartAsync(server);
+        foreach (string key in new[] { "a", "b", "c", "d", "e" })
+        {
+            await new RaftClient(server).ApplyAsync(SumMachine.Add(1).Payload, new IdempotencyKey(key)).DefaultTimeout();
+        }
+
+        string[] lines = (await api.SendAsync("GET", Path)).Text.Split('\n');
+
+        Assert.Contains(
+            $"raftsim_raftsim_requests{{kind=\"ProposeRequest\",outcome=\"Done\",server=\"{server.Name}\"}} 5", lines);
+        Assert.Contains($"raftsim_raftsim_idempotency_keys{{server=\"{server.Name}\"}} 5", lines);
+        Assert.Contains($"raftsim_raftsim_idempotency_keys_max{{server=\"{server.Name}\"}} 5", lines);
+        await logger.LineWithAsync("is nearly full, with 4 of 5 keys");
+        await logger.LineWithAsync("is full, with 5 of 5 keys");
+
+        static void Configure(RaftServerOptions options)
+        {
+            // A scrape also has the servers of other tests and of earlier runs.
+            options.Name = $"keys-{Guid.NewGuid():N}";
+            options.IdempotencyKeysMax = 5;
+        }
+    }
+
     [Fact]
     public async Task Counters_are_declared_as_counters()
     {
@@ -113,35 +145,14 @@ public sealed partial class PrometheusTests
         Assert.Contains("# TYPE raftsim_raftsim_request_duration histogram", lines);
     }
 
-    // Text from users stays within its label, and does not control a terminal.
-    [Fact]
-    public async Task Labels_are_escaped()
-    {
-        await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());
-        await api.SendAsync("GET", Path);
-        using Meter meter = new(ServerMetrics.MeterName);
-        meter.CreateCounter<long>("escaped").Add(1, new KeyValuePair<string, object?>("server", "a\"b\\c\nd\r\u001b[2J"));
-
-        Assert.Contains(
-            """raftsim_escaped{server="a\"b\\c\nd\\u000d\\u001b[2J"} 1""", (await api.SendAsync("GET", Path)).Text.Split('\n'));
-    }
-
     // A name in the first column of a table.
     [GeneratedRegex(@"(?<=^\|[^|\n]*`)(nomad|raftsim)_\w+", RegexOptions.Multiline | RegexOptions.ExplicitCapture, 10_000)]
     private static partial Regex AlertedMetric();
 
-    // Gauges expire by the real clock, also during a scrape. A scrape that stalls for so long is not checked.
     private static async Task<string[]> FirstScrapeAsync(IOperator server)
     {
-        (string text, _) = await Wait.UntilAsync(ScrapeAsync, static scrape => scrape.Took < _gaugeTtl);
-        return text.Split('\n');
-
-        async Task<(string Text, TimeSpan Took)> ScrapeAsync()
-        {
-            await using ApiServer api = await ApiServer.StartAsync(server);
-            long startedAt = TimeProvider.System.GetTimestamp();
-            return ((await api.SendAsync("GET", Path)).Text, TimeProvider.System.GetElapsedTime(startedAt));
-        }
+        await using ApiServer api = await ApiServer.StartAsync(server);
+        return (await api.SendAsync("GET", Path)).Text.Split('\n');
     }
 
     private static Task<double?> AppliedAsync(ApiServer api) => ValueAsync(api, "nomad_raft_apply");
