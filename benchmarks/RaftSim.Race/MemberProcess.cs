@@ -26,7 +26,8 @@ internal static class MemberProcess
         await using ServerHost server = new(options, new KeyValueStore());
         await using WebApplication port = StateMachineWebHost.Create(
             server, listen, builder => builder.Services.Configure<OperatorApiOptions>(api => Secure(api, tls)));
-        await using WebApplication empty = StateMachineWebHost.Create(new EmptyServer(), "127.0.0.1:0");
+        await using WebApplication empty = StateMachineWebHost.Create(new EmptyServer(), "127.0.0.1:0", static builder =>
+            builder.Services.Configure<OperatorApiOptions>(static api => api.Access.AllowAnonymous = true));
         await server.StartAsync();
         await port.StartAsync();
         RaftClient client = new(server);

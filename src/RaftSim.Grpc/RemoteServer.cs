@@ -12,7 +12,7 @@ namespace RaftSim.Grpc;
 /// sessions work as with an in-process server; other requests are rejected. Concurrent requests are batched. After a lost
 /// connection, the next request reconnects. Thread-safe.
 /// </summary>
-public sealed class RemoteServer : IOperator, IAsyncDisposable
+public sealed class RemoteServer : IBuiltInOperator, IAsyncDisposable
 {
     private const int ReplyBytesMax = 2 * Limits.MessageBytesMax;
 

@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -9,7 +11,8 @@ namespace RaftSim.Http.Access;
 /// </summary>
 /// <param name="server">The server.</param>
 /// <param name="time">The clock for timeouts and polling.</param>
-internal sealed class AccessCache(IOperator server, TimeProvider time)
+/// <param name="logger">Gets the warnings about stored policies.</param>
+internal sealed class AccessCache(IOperator server, TimeProvider time, ILogger? logger = null)
 {
     // The polling interval for a server that has no change notifications.
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(100);
@@ -47,6 +50,8 @@ internal sealed class AccessCache(IOperator server, TimeProvider time)
             {
                 _latest = _latest.With(records, isStale);
             }
+
+            StoredPolicyLog.Report(server, _latest.View, logger ?? NullLogger.Instance);
         }
 
         return reply as ErrorReply;

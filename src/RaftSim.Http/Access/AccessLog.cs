@@ -9,6 +9,9 @@ namespace RaftSim.Http.Access;
 /// <param name="time">The clock.</param>
 internal sealed partial class AccessLog(TimeProvider time)
 {
+    /// <summary>The category of all messages about access control.</summary>
+    public const string Category = "RaftSim.Http.Access";
+
     private const int LinesMax = 5;
     private static readonly TimeSpan _period = TimeSpan.FromMinutes(1);
 
@@ -52,7 +55,7 @@ internal sealed partial class AccessLog(TimeProvider time)
     }
 
     private static ILogger LoggerOf(HttpContext context) =>
-        context.RequestServices?.GetService<ILoggerFactory>()?.CreateLogger("RaftSim.Http.Access") ?? NullLogger.Instance;
+        context.RequestServices?.GetService<ILoggerFactory>()?.CreateLogger(Category) ?? NullLogger.Instance;
 
     [LoggerMessage(220, LogLevel.Warning, "Denied {Request} from {Address}: {Reason}")]
     private static partial void LogDenied(ILogger logger, string request, string address, string reason);

@@ -57,6 +57,9 @@ internal sealed record AccessState : IAclRecordView<AccessState>
     /// <summary>The rules of each policy for variable paths.</summary>
     public ImmutableSortedDictionary<string, PathRule[]> Paths { get; private init; } = Empty<PathRule[]>();
 
+    /// <summary>The first unknown name of each policy that has one, as an error.</summary>
+    public ImmutableSortedDictionary<string, string> UnknownNames { get; private init; } = Empty<string>();
+
     /// <summary>The tokens that expire, the earliest first.</summary>
     public ImmutableSortedSet<Stored<StoredToken>> Expiring { get; private init; } =
         ImmutableSortedSet<Stored<StoredToken>>.Empty.WithComparer(_byExpiry);
@@ -90,13 +93,17 @@ internal sealed record AccessState : IAclRecordView<AccessState>
         if (IsIn(PolicyPrefix, record.Name))
         {
             Stored<StoredPolicy> policy = Read<StoredPolicy>(record, PolicyPrefix, restoreIndexOffset);
+            string text = policy.Value.Text ?? policy.Value.Rules;
             return this with
             {
                 PolicyIndex = LogIndex.Max(PolicyIndex, changed),
                 PolicyNames = PolicyNames.Add(policy.Name),
                 Policies = Policies.SetItem(policy.Name, policy),
                 Rules = Rules.SetItem(policy.Name, policy.Value.ReadRules()),
-                Paths = Paths.SetItem(policy.Name, PolicyParser.ReadPaths(policy.Value.Text ?? policy.Value.Rules)),
+                Paths = Paths.SetItem(policy.Name, PolicyParser.ReadPaths(text)),
+                UnknownNames = PolicyParser.FindUnknownName(text) is { } unknown
+                    ? UnknownNames.SetItem(policy.Name, unknown)
+                    : UnknownNames.Remove(policy.Name),
             };
         }
 
@@ -121,6 +128,7 @@ internal sealed record AccessState : IAclRecordView<AccessState>
                 Policies = Policies.Remove(policy),
                 Rules = Rules.Remove(policy),
                 Paths = Paths.Remove(policy),
+                UnknownNames = UnknownNames.Remove(policy),
             };
         }
 

@@ -8,17 +8,22 @@ internal sealed record PolicyRequest(string Name, string Description, string Rul
     private const int NameLengthMax = 128;
     private const int DescriptionBytesMax = 256;
 
-    /// <summary>Reads a valid JSON value. Throws <see cref="FormatException"/> if a type is wrong.</summary>
+    // The last one is from Nomad's web UI. Source: Nomad 2.1.1, api/acl.go, nomad/structs and ui/app/serializers.
+    private static readonly string[] _fields =
+        ["Rules", "Name", "Description", "JobACL", "RulesJSON", "Hash", "CreateIndex", "ModifyIndex", "ID"];
+
+    /// <summary>Reads a valid JSON value. Throws <see cref="FormatException"/> if a name or a type is wrong.</summary>
     public static PolicyRequest Read(RawJson json)
     {
         RequestFields fields = new(json, "ACLPolicy");
+        fields.RejectUnknown(_fields);
+        RequestFields? job = fields.Fields("JobACL");
+        job?.RejectUnknown("Namespace", "JobID", "Group", "Task");
         return new(
             fields.Text("Name"),
             fields.Text("Description"),
             fields.Text("Rules"),
-            fields.Fields("JobACL") is { } job
-                ? new(job.Text("Namespace"), job.Text("JobID"), job.Text("Group"), job.Text("Task"))
-                : null);
+            job is null ? null : new(job.Text("Namespace"), job.Text("JobID"), job.Text("Group"), job.Text("Task")));
     }
 
     /// <summary>

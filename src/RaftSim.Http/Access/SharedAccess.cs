@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using RaftSim.Runtime;
 
@@ -8,8 +9,8 @@ namespace RaftSim.Http.Access;
 /// <summary>Lets the web servers of one Raft server see each other's access control, so that no port bypasses it.</summary>
 /// <remarks>
 /// Invariant: a second port requires the application's tokens unless it has its own choice, and gRPC requires a management token
-/// once any web server has rules for paths. For a user's own <see cref="IOperator"/>, that holds if the application passes it to
-/// its endpoints. Taking it from the services there would create the server and its state machine before the host starts.
+/// once any web server has rules for paths. A user's own <see cref="IOperator"/> reveals no application unless that passes it to
+/// its endpoints, so a port for it must otherwise make a choice of its own.
 /// </remarks>
 internal sealed class SharedAccess
 {
@@ -35,8 +36,32 @@ internal sealed class SharedAccess
     public static SharedAccess Of(IOperator server) =>
         _byServer.GetValue(server, static one => new((one as ServerHost)?.Services));
 
-    /// <summary>Records the settings of an application that passes the server to its endpoints.</summary>
-    public void SetApplication(AccessOptions access) => _mappingApplication = access;
+    /// <summary>Whether a second port for a server could miss the tokens of its application.</summary>
+    public static bool MayHideApplication(IOperator server) =>
+        server is not IBuiltInOperator && Of(server)._mappingApplication is null;
+
+    /// <summary>Records the settings of an application that maps endpoints.</summary>
+    /// <param name="services">Its services.</param>
+    /// <param name="server">The server of the endpoints, or <see langword="null"/> for the one in the services.</param>
+    /// <param name="access">Its settings.</param>
+    public static void AddApplication(IServiceProvider services, IOperator? server, AccessOptions access)
+    {
+        if (server is not null)
+        {
+            Of(server).SetApplication(access);
+        }
+        else if (access.Enabled)
+        {
+            // Taking the server from the services now would create it and its state machine before the host starts.
+            services.GetService<IHostApplicationLifetime>()?.ApplicationStarted.Register(() =>
+            {
+                if (FindRegistered(services) is IBuiltInOperator registered)
+                {
+                    Of(registered).SetApplication(access);
+                }
+            });
+        }
+    }
 
     /// <summary>Records that a web server has custom endpoints for the server, which enforce rules for paths.</summary>
     public void AddPathRules() => _hasPathRules = true;
@@ -59,6 +84,28 @@ internal sealed class SharedAccess
         {
             // Otherwise this port would let a client without a token bootstrap, which the application's settings rule out.
             application.Tokens.Where(static token => token.IsManagement).ToList().ForEach(port.Tokens.Add);
+        }
+    }
+
+    // An application without tokens must not hide those of another.
+    private void SetApplication(AccessOptions access)
+    {
+        if (_mappingApplication is not { Enabled: true })
+        {
+            _mappingApplication = access;
+        }
+    }
+
+    private static IOperator? FindRegistered(IServiceProvider services)
+    {
+        try
+        {
+            return services.GetService<IOperator>();
+        }
+        catch (Exception)
+        {
+            // The application chooses the server for each request, and so has none outside a request.
+            return null;
         }
     }
 }

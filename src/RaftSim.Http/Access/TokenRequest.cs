@@ -19,16 +19,25 @@ internal sealed record TokenRequest(
     private const int NameBytesMax = 256;
     private const int PoliciesMax = 10_000;
 
-    /// <summary>Reads a valid JSON value. Throws <see cref="FormatException"/> if a type or a size is wrong.</summary>
+    // The last one is from Nomad's web UI. Source: Nomad 2.1.1, api/acl.go, nomad/structs and ui/app/serializers.
+    private static readonly string[] _fields =
+    [
+        "Name", "Type", "Policies", "Roles", "Global", "ExpirationTTL", "ExpirationTime", "AccessorID", "SecretID", "Hash",
+        "CreateTime", "CreateIndex", "ModifyIndex", "ExpirationTimeVerbatim",
+    ];
+
+    /// <summary>Reads a valid JSON value. Throws <see cref="FormatException"/> if a name, a type or a size is wrong.</summary>
     public static TokenRequest Read(RawJson json)
     {
         RequestFields fields = new(json, "ACLToken");
+        fields.RejectUnknown(_fields);
         if (fields.ValueOf("Policies").Members().Skip(PoliciesMax).Any())
         {
             throw new FormatException($"token 0 invalid: must have at most {PoliciesMax} policies");
         }
 
         RequestFields? role = fields.First("Roles");
+        role?.RejectUnknown("ID", "Name");
         return new(
             fields.Text("AccessorID"),
             fields.Text("Name"),

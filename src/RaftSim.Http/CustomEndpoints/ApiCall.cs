@@ -83,6 +83,19 @@ public sealed class ApiCall
     public string? Parameter(string name) => _request.Query.First(name);
 
     /// <summary>
+    /// Throws <see cref="FormatException"/> if a query parameter is malformed, or is neither given here nor one of those that
+    /// Nomad's clients add to any write, such as <c>region</c>. The message has its name, and the nearest known one.
+    /// </summary>
+    /// <param name="known">The case-sensitive names, the most important first.</param>
+    public void RejectUnknownParameters(params ReadOnlySpan<string> known)
+    {
+        if (WriteCheck.FindParameterError(_request.Query, known) is { } error)
+        {
+            throw new FormatException(error);
+        }
+    }
+
+    /// <summary>
     /// Sets the header <c>X-Nomad-Index</c>. A recovery or a restore counts as a change to everything that was queried.
     /// </summary>
     /// <param name="index">The index of the last change to the returned data.</param>
@@ -116,6 +129,16 @@ public sealed class ApiCall
         return _endpoints.Bodies.ReadAsync(Context, body => body.FindJson(out RawJson json) is { } failure
             ? throw failure.ToException()
             : new RequestFields(json, type));
+    }
+
+    /// <summary>Throws if the request has a body, other than white space, <c>{}</c> or <c>null</c>.</summary>
+    public async Task RejectBodyAsync()
+    {
+        RequireAuthorized();
+        if (await WriteCheck.BodyRefusalAsync(Context, _endpoints.Bodies).ConfigureAwait(false) is { } refusal)
+        {
+            throw refusal.ToException();
+        }
     }
 
     /// <summary>Replicates and applies a command, like <c>ApplyWithIndexAsync</c> of <see cref="RaftClient"/>.</summary>

@@ -6,8 +6,9 @@ using RaftSim.Http.Access;
 namespace RaftSim.Http;
 
 /// <summary>
-/// The members of a JSON object in a request, decoded as in Nomad: names are case-insensitive, unknown members are ignored, and
-/// <c>null</c> is the zero value. For a member of the wrong type, every method throws <see cref="FormatException"/>.
+/// The members of a JSON object in a request, decoded as in Nomad: names are case-insensitive, and <c>null</c> is the zero
+/// value. Unknown members are ignored unless <see cref="RejectUnknown"/> is called. For a member of the wrong type, every method
+/// throws <see cref="FormatException"/>.
 /// </summary>
 public sealed class RequestFields
 {
@@ -25,6 +26,22 @@ public sealed class RequestFields
         RawJsonMember[] first = json.Is(JsonTokenType.StartObject, path) ? [.. json.Members().Take(KeptMembersMax + 1)] : [];
         _members = first.Length <= KeptMembersMax ? first : json.Members();
         _path = path;
+    }
+
+    /// <summary>
+    /// Throws <see cref="FormatException"/> if this object has another member than the given ones. The message has its name, and
+    /// the nearest known one. Nested objects need a call of their own.
+    /// </summary>
+    /// <param name="known">The names of the members, the most important first.</param>
+    public void RejectUnknown(params ReadOnlySpan<string> known)
+    {
+        foreach (RawJsonMember member in _members)
+        {
+            if (!IsKnown(member, known))
+            {
+                throw new FormatException(UnknownName.Describe("field", member.Name, _path, [.. known]));
+            }
+        }
     }
 
     /// <summary>Returns a string.</summary>
@@ -100,6 +117,19 @@ public sealed class RequestFields
 
     /// <summary>Returns the value of a member. If a name is duplicated, the last member wins.</summary>
     internal RawJson ValueOf(string name) => _members.LastOrDefault(member => member.NameEquals(name)).Value;
+
+    private static bool IsKnown(RawJsonMember member, ReadOnlySpan<string> known)
+    {
+        foreach (string name in known)
+        {
+            if (member.NameEquals(name))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     // A number such as 2e10 is valid in JSON, but not in a duration.
     private static string Nanoseconds(RawJson number) =>

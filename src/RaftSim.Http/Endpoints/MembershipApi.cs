@@ -8,7 +8,7 @@ using static RaftSim.Http.ApiPipeline;
 namespace RaftSim.Http;
 
 /// <summary>Lets servers join and leave through any server.</summary>
-internal sealed class MembershipApi(ApiPipeline api)
+internal sealed class MembershipApi(ApiPipeline api, BodyReader bodies)
 {
     /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group)
@@ -29,7 +29,7 @@ internal sealed class MembershipApi(ApiPipeline api)
             StatusCodes.Status500InternalServerError,
             "No cluster leader, so this server cannot check tokens. Send its Raft address to a server of the cluster instead")),
         { Denial: { } denial } => Task.FromResult(denial),
-        _ => JoinAsync(request),
+        _ => WriteCheck.WithoutBodyAsync(request, bodies, ["address"], JoinAsync),
     });
 
     private static Task<ApiResult> JoinAsync(ApiRequest request)
@@ -56,7 +56,7 @@ internal sealed class MembershipApi(ApiPipeline api)
     /// <c>PUT</c> or <c>POST /v1/agent/force-leave</c>: removes a failed server from the Raft configuration, or from those
     /// that autopilot has removed and that may return. An unknown server is not an error.
     /// </summary>
-    private Task ForceLeaveAsync(HttpContext context) => WriteAsync(context, async request =>
+    private Task ForceLeaveAsync(HttpContext context) => WriteAsync(context, ["node", "prune"], async request =>
     {
         string? node = request.Query.NonEmpty("node");
         if (node is null)
@@ -95,14 +95,13 @@ internal sealed class MembershipApi(ApiPipeline api)
     /// <summary>
     /// <c>PUT</c> or <c>POST /v1/agent/leave</c>, as in Consul: the queried server leaves the cluster and stops.
     /// </summary>
-    private Task LeaveAsync(HttpContext context) => WriteAsync(context, request =>
+    private Task LeaveAsync(HttpContext context) => WriteAsync(context, [], request =>
         CallAsync(request, new LeaveRequest(), (DoneReply _) => ApiResult.Empty(StatusCodes.Status200OK)));
 
-    private Task WriteAsync(HttpContext context, Func<ApiRequest, Task<ApiResult>> response) => api.ServeAsync(context, request =>
-    {
-        ApiResult? rejection = request.Method is "PUT" or "POST" ? request.Denial : WrongMethod;
-        return rejection is not null ? Task.FromResult(rejection.Value) : response(request);
-    });
+    private Task WriteAsync(HttpContext context, string[] parameters, Func<ApiRequest, Task<ApiResult>> response) =>
+        api.ServeAsync(context, request => (request.Method is "PUT" or "POST" ? request.Denial : WrongMethod) is { } rejection
+            ? Task.FromResult(rejection)
+            : WriteCheck.WithoutBodyAsync(request, bodies, parameters, response));
 
     private static ApiResult JoinResponse(ApiRequest request, JoinReply reply) => Json(request, json =>
     {

@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.Extensions.Logging;
 using RaftSim.Autopilot;
 using RaftSim.Http.Access;
 using RaftSim.Http.Go;
@@ -11,10 +10,8 @@ using static RaftSim.Http.ApiPipeline;
 namespace RaftSim.Http;
 
 /// <summary>The operator API's handlers: validate the parameters in Nomad's order, call the server, and respond.</summary>
-internal sealed partial class OperatorApi(ApiPipeline api, BodyReader bodies, ILogger logger)
+internal sealed class OperatorApi(ApiPipeline api, BodyReader bodies)
 {
-    private const int LoggedNameLengthMax = 64;
-
     // The response to a wrong method on most of these paths, where other APIs use status 405.
     private static readonly ApiResult NotFound = ApiResult.Error(StatusCodes.Status404NotFound, "Invalid method");
 
@@ -61,15 +58,17 @@ internal sealed partial class OperatorApi(ApiPipeline api, BodyReader bodies, IL
     /// <summary><c>DELETE /v1/operator/raft/peer</c>.</summary>
     private Task RaftPeerAsync(HttpContext context) => api.ServeAsync(context, request => request.Method switch
     {
-        "DELETE" => PeerResolver.ServeAsync(request, isRemoval: true, id => RemoveAsync(request, id, null), RemovePeerAsync),
+        // python-nomad sends stale, which has no effect.
+        "DELETE" => WriteCheck.WithoutBodyAsync(request, bodies, ["id", "address", "stale"], static removal =>
+            PeerResolver.ServeAsync(removal, isRemoval: true, id => RemoveAsync(removal, id, null), RemovePeerAsync)),
         _ => Task.FromResult(NotFound),
     });
 
     /// <summary><c>PUT</c> or <c>POST /v1/operator/raft/transfer-leadership</c>.</summary>
     private Task TransferLeadershipAsync(HttpContext context) => api.ServeAsync(context, request => request.Method switch
     {
-        "PUT" or "POST" => PeerResolver.ServeAsync(
-            request, isRemoval: false, id => TransferAsync(request, new(id, null)), TransferAsync),
+        "PUT" or "POST" => WriteCheck.WithoutBodyAsync(request, bodies, ["id", "address"], static transfer =>
+            PeerResolver.ServeAsync(transfer, isRemoval: false, id => TransferAsync(transfer, new(id, null)), TransferAsync)),
         _ => Task.FromResult(WrongMethod),
     });
 
@@ -80,7 +79,9 @@ internal sealed partial class OperatorApi(ApiPipeline api, BodyReader bodies, IL
     private Task AutopilotConfigurationAsync(HttpContext context) => api.ServeAsync(context, request => request.Method switch
     {
         "GET" => _autopilotConfiguration.ReadAsync(request),
-        "PUT" => request.Denial is { } denial ? Task.FromResult(denial) : SetAutopilotConfigurationAsync(request),
+        "PUT" => WriteCheck.Refusal(request, "cas") is { } refusal
+            ? Task.FromResult(refusal)
+            : SetAutopilotConfigurationAsync(request),
         _ => Task.FromResult(NotFound),
     });
 
@@ -205,19 +206,14 @@ internal sealed partial class OperatorApi(ApiPipeline api, BodyReader bodies, IL
             Json(request, json => json.Bool(reply.Applied))).ConfigureAwait(false);
     }
 
-    private (AutopilotConfig Config, ApiResult? Failure) DecodeConfiguration(Body body)
+    private static (AutopilotConfig Config, ApiResult? Failure) DecodeConfiguration(Body body)
     {
         if (body.Failure is not null)
         {
             return (AutopilotConfig.Default, body.Failure);
         }
 
-        bool isDecoded = AutopilotConfigurationPayload.TryDecode(
-            body.Bytes, out AutopilotConfig config, out string error,
-            name => LogUnknownField(logger, GoText.Quote(name[..Math.Min(name.Length, LoggedNameLengthMax)])));
+        bool isDecoded = AutopilotConfigurationPayload.TryDecode(body.Bytes, out AutopilotConfig config, out string error);
         return (config, isDecoded ? null : body.DecodingFailed(error));
     }
-
-    [LoggerMessage(250, LogLevel.Warning, "The field {Name} in a PUT of the autopilot configuration is unknown, and is ignored")]
-    private static partial void LogUnknownField(ILogger logger, string name);
 }

@@ -33,7 +33,7 @@ internal sealed class SnapshotApi(ApiPipeline api)
     {
         "GET" => ReadOptions.TryRead(request.Query, out bool isStale, out string error)
             ? SaveAsync(request, isStale) : BadRequest(error),
-        "PUT" or "POST" => RestoreAsync(request),
+        "PUT" or "POST" => WriteCheck.Refusal(request) is { } refusal ? Task.FromResult(refusal) : RestoreAsync(request),
         _ => Task.FromResult(WrongMethod),
     });
 

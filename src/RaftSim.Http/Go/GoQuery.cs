@@ -15,6 +15,12 @@ internal sealed class GoQuery
 
     private GoQuery() { }
 
+    /// <summary>The names of all pairs, in their order.</summary>
+    public IEnumerable<string> Names => _pairs.Select(static pair => pair.Key);
+
+    /// <summary>The name of the first pair that was dropped, as it was written; <see langword="null"/> if none was.</summary>
+    public string? FirstDropped { get; private set; }
+
     /// <summary>Reads the raw query, with or without its question mark.</summary>
     public static GoQuery Parse(QueryString raw)
     {
@@ -25,19 +31,19 @@ internal sealed class GoQuery
 
         GoQuery query = new();
         string text = raw.Value ?? "";
-        foreach (string pair in (text.StartsWith('?') ? text[1..] : text).Split('&'))
+        foreach (string pair in (text.StartsWith('?') ? text[1..] : text).Split('&', StringSplitOptions.RemoveEmptyEntries))
         {
-            if (pair.Length == 0 || pair.Contains(';', StringComparison.Ordinal))
-            {
-                continue;
-            }
-
             int equals = pair.IndexOf('=', StringComparison.Ordinal);
-            string? name = Unescape(equals < 0 ? pair : pair[..equals]);
+            string rawName = equals < 0 ? pair : pair[..equals];
+            string? name = Unescape(rawName);
             string? value = Unescape(equals < 0 ? "" : pair[(equals + 1)..]);
-            if (name is not null && value is not null)
+            if (name is not null && value is not null && !pair.Contains(';', StringComparison.Ordinal))
             {
                 query._pairs.Add(new(name, value));
+            }
+            else
+            {
+                query.FirstDropped ??= rawName;
             }
         }
 

@@ -1,5 +1,7 @@
 using System.Net;
 using Microsoft.AspNetCore.Http;
+using RaftSim.Http.Access;
+using RaftSim.Runtime;
 
 namespace RaftSim.Http;
 
@@ -9,17 +11,31 @@ namespace RaftSim.Http;
 /// </summary>
 /// <param name="address">The address at which the web server listens.</param>
 /// <param name="options">The settings of the web server.</param>
-internal sealed class OwnPort(IPEndPoint address, OperatorApiOptions options)
+/// <param name="server">The server that it serves.</param>
+internal sealed class OwnPort(IPEndPoint address, OperatorApiOptions options, IOperator server)
 {
     private static readonly string[] _proxyHeaders = ["Forwarded", "Via", "X-Real-IP"];
 
     // ASP.NET Core's middleware replaces the X-Forwarded- headers that it has applied with X-Original- ones.
     private static readonly string[] _proxyHeaderPrefixes = ["X-Forwarded-", "X-Original-"];
 
+    // Decided once, because the port inherits nothing from an application that reveals itself later.
+    private readonly bool _mayMissTokens = SharedAccess.MayHideApplication(server);
+
     /// <summary>The address at which the web server listens.</summary>
     public IPEndPoint Address => address;
 
-    private bool VerifiesCertificates => options.Certificates is { Options: { Http: true, VerifyHttpsClient: true } };
+    /// <summary>The server that it serves.</summary>
+    public IOperator Server => server;
+
+    /// <summary>The settings of the web server.</summary>
+    public OperatorApiOptions Options => options;
+
+    /// <summary>Whether <see cref="Address"/> is on loopback.</summary>
+    public bool IsOnLoopback => IsLoopback(address.Address);
+
+    /// <summary>Whether its clients need a certificate.</summary>
+    public bool VerifiesCertificates => options.Certificates is { Options: { Http: true, VerifyHttpsClient: true } };
 
     /// <summary>Whether a client needs neither a token nor ASP.NET Core's authorization.</summary>
     /// <param name="connection">
@@ -27,7 +43,7 @@ internal sealed class OwnPort(IPEndPoint address, OperatorApiOptions options)
     /// connection to <see cref="Address"/>.
     /// </param>
     public bool Admits(ConnectionInfo? connection) => options.Access.AllowAnonymous
-        || (IsLoopback(address.Address) && IsLoopback(connection?.LocalIpAddress ?? address.Address))
+        || (IsOnLoopback && !_mayMissTokens && IsLoopback(connection?.LocalIpAddress ?? address.Address))
         || (VerifiesCertificates && connection is null or { ClientCertificate: not null });
 
     /// <summary>Whether a client has a verified certificate, or runs on this machine.</summary>

@@ -44,7 +44,8 @@ public static class RaftServerExtensions
     /// <remarks>
     /// <para>
     /// The server does not look for a transport, an engine or nested options such as <see cref="TlsOptions"/> among the services.
-    /// If one is registered there, it only logs a warning. Set it in <see cref="RaftServerOptions"/> instead.
+    /// If one is registered there, it logs a warning. It does not start if the registration has certificates that its Raft port
+    /// lacks. Set these in <see cref="RaftServerOptions"/> instead.
     /// </para>
     /// <para>
     /// With a fake <see cref="TimeProvider"/> whose time stands still, no leader is elected and no request times out, so the

@@ -7,7 +7,7 @@ namespace RaftSim.Runtime;
 /// One server of a <see cref="LocalCluster"/>. It can be stopped, killed, paused, partitioned and restarted; as an
 /// <see cref="IOperator"/> it represents the running incarnation. Thread-safe, but starts and stops must not overlap.
 /// </summary>
-public sealed partial class LocalServer : IOperator
+public sealed partial class LocalServer : IBuiltInOperator
 {
     private readonly LocalClusterOptions _cluster;
     private readonly Action<LocalServer, ServerEvent> _onEvent;

@@ -58,6 +58,9 @@ public sealed class TlsOptions
     /// <summary>Whether there is a certificate.</summary>
     internal bool IsEnabled => CertFile.Length > 0;
 
+    /// <summary>Whether any of the three files is named.</summary>
+    internal bool HasFiles => CaFile.Length + CertFile.Length + KeyFile.Length > 0;
+
     /// <summary>
     /// Reads the files. Returns the validation errors, one line each with the value and the rule; empty when all are valid.
     /// </summary>

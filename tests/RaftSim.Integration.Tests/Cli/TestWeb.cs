@@ -19,6 +19,7 @@ internal static class TestWeb
     {
         WebApplication api = OperatorWebHost.Create(server, "127.0.0.1:0", builder =>
         {
+            ApiServer.AdmitStub(builder, server);
             if (server is FakeOperator)
             {
                 ApiServer.StopClock(builder);

@@ -6,6 +6,7 @@ using RaftSim.Grpc;
 using RaftSim.Grpc.Protocol;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Grpc;
@@ -38,8 +39,11 @@ internal sealed class GrpcPort : IAsyncDisposable
     public static async Task<GrpcPort> StartAsync(
         IOperator server, Action<OperatorApiOptions>? configure = null, string listen = "127.0.0.1:0")
     {
-        WebApplication app = StateMachineWebHost.Create(server, listen, builder => builder.Services
-            .AddSingleton<TimeProvider>(RunningTime.Clock).Configure(configure ?? (static _ => { })));
+        WebApplication app = StateMachineWebHost.Create(server, listen, builder =>
+        {
+            ApiServer.AdmitStub(builder, server);
+            builder.Services.AddSingleton<TimeProvider>(RunningTime.Clock).Configure(configure ?? (static _ => { }));
+        });
         await app.StartAsync();
         return new(app);
     }

@@ -66,7 +66,10 @@ public sealed class RemoteWatchTests
     {
         HoldingOperator server = new();
         await using WebApplication app = StateMachineWebHost.Create(server, "127.0.0.1:0", builder =>
-            builder.WebHost.ConfigureKestrel(kestrel => kestrel.Limits.Http2.MaxStreamsPerConnection = 100));
+        {
+            ApiServer.AllowAnonymous(builder);
+            builder.WebHost.ConfigureKestrel(kestrel => kestrel.Limits.Http2.MaxStreamsPerConnection = 100);
+        });
         await app.StartAsync();
         await using RemoteServer remote = new(app.Urls.Single());
         using CancellationTokenSource stop = new();
@@ -95,7 +98,10 @@ public sealed class RemoteWatchTests
     {
         HoldingOperator server = new();
         await using WebApplication app = StateMachineWebHost.Create(server, "127.0.0.1:0", builder =>
-            builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromHours(1)));
+        {
+            ApiServer.AllowAnonymous(builder);
+            builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromHours(1));
+        });
         await app.StartAsync();
         using GrpcChannel channel = GrpcChannel.ForAddress(app.Urls.Single());
         await using RemoteServer remote = new(channel);

@@ -46,6 +46,7 @@ internal sealed class ApiServer : IAsyncDisposable
         {
             builder.WebHost.UseTestServer();
             builder.Services.AddSingleton<TimeProvider>(time ?? new FakeTimeProvider());
+            AdmitStub(builder, server);
             builder.Services.Configure(configure);
             add?.Invoke(builder.Services);
         });
@@ -57,6 +58,19 @@ internal sealed class ApiServer : IAsyncDisposable
     /// <summary>Stops the clock, so that the live page sends no requests of its own to the server.</summary>
     public static void StopClock(WebApplicationBuilder builder) =>
         builder.Services.AddSingleton<TimeProvider>(new FakeTimeProvider());
+
+    /// <summary>Makes the choice that a port for a test's own server needs. <c>Access.Enabled</c> still overrides it.</summary>
+    public static void AdmitStub(WebApplicationBuilder builder, IOperator server)
+    {
+        if (server is not IBuiltInOperator)
+        {
+            AllowAnonymous(builder);
+        }
+    }
+
+    /// <summary>Lets a port serve clients without a token.</summary>
+    public static void AllowAnonymous(WebApplicationBuilder builder) =>
+        builder.Services.Configure<OperatorApiOptions>(static api => api.Access.AllowAnonymous = true);
 
     /// <summary>Repeats an idempotent request until a leader has served it, where any server may lead at any time.</summary>
     public static Task<Reply> UntilServedAsync(Func<Task<Reply>> send) =>

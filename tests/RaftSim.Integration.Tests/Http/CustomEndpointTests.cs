@@ -24,6 +24,7 @@ public sealed class CustomEndpointTests
         {
             builder.WebHost.UseTestServer();
             ApiServer.StopClock(builder);
+            ApiServer.AllowAnonymous(builder);
         });
         app.MapGroup("/api").MapApiPaths([("/own/", RespondAsync)], server);
         await app.StartAsync();
@@ -63,6 +64,7 @@ public sealed class CustomEndpointTests
         {
             builder.WebHost.UseTestServer();
             ApiServer.StopClock(builder);
+            ApiServer.AllowAnonymous(builder);
         });
         app.MapApiPaths([("/own", call => call.ReadAsync(static _ => true, _ => ReadAsync(call), static _ => true))], server);
         await app.StartAsync();
@@ -90,6 +92,7 @@ public sealed class CustomEndpointTests
         {
             builder.WebHost.UseTestServer();
             ApiServer.StopClock(builder);
+            ApiServer.AllowAnonymous(builder);
         });
         app.MapApiPaths([("/own", TryAsync)], server);
         await app.StartAsync();

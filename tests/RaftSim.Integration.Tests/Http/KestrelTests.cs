@@ -20,7 +20,11 @@ public sealed class KestrelTests : IAsyncLifetime
     private readonly FakeOperator _cluster = new();
     private readonly WebApplication _app;
 
-    public KestrelTests() => _app = OperatorWebHost.Create(_cluster, "127.0.0.1:0", ApiServer.StopClock);
+    public KestrelTests() => _app = OperatorWebHost.Create(_cluster, "127.0.0.1:0", static builder =>
+    {
+        ApiServer.StopClock(builder);
+        ApiServer.AllowAnonymous(builder);
+    });
 
     public Task InitializeAsync() => _app.StartAsync();
 
@@ -147,7 +151,8 @@ public sealed class KestrelTests : IAsyncLifetime
     [Fact]
     public async Task Port_in_use_fails_the_start()
     {
-        await using WebApplication second = OperatorWebHost.Create(_cluster, new Uri(_app.Urls.Single()).Authority);
+        await using WebApplication second =
+            OperatorWebHost.Create(_cluster, new Uri(_app.Urls.Single()).Authority, ApiServer.AllowAnonymous);
         IOException fault = await Assert.ThrowsAsync<IOException>(() => second.StartAsync());
         Assert.Contains("address already in use", fault.Message, StringComparison.OrdinalIgnoreCase);
     }

@@ -252,6 +252,7 @@ public sealed class LimitTests
     {
         WebApplication app = OperatorWebHost.Create(server ?? _cluster, "127.0.0.1:0", builder =>
         {
+            ApiServer.AllowAnonymous(builder);
             builder.Services.AddSingleton(time ?? _clock).AddSingleton(_log.AsProvider());
             builder.Services.Configure<OperatorApiOptions>(options => limit(options.Limits));
             builder.Services.Configure<OperatorApiOptions>(options => options.Access.Enabled = needsTokens);

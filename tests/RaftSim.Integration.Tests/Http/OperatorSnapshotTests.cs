@@ -62,7 +62,7 @@ public sealed class OperatorSnapshotTests : IDisposable
                 _ => null,
             },
         };
-        await using WebApplication api = OperatorWebHost.Create(cluster, "127.0.0.1:0");
+        await using WebApplication api = OperatorWebHost.Create(cluster, "127.0.0.1:0", ApiServer.AllowAnonymous);
         await api.StartAsync();
         string[] command = ["operator", "snapshot", "save", "a.snap", "-address", api.Urls.Single()];
         if (kind == ServerErrorKind.Refused)
@@ -105,7 +105,7 @@ public sealed class OperatorSnapshotTests : IDisposable
                 ? PartOf(state, save)
                 : await new FakeOperator().RequestAsync(request, token);
         });
-        await using WebApplication api = OperatorWebHost.Create(cluster, "127.0.0.1:0");
+        await using WebApplication api = OperatorWebHost.Create(cluster, "127.0.0.1:0", ApiServer.AllowAnonymous);
         await api.StartAsync();
         string[] command = ["operator", "snapshot", "save", "a.snap", "-address", api.Urls.Single()];
         overlap = () => InProcess.FailAsync(_directory.Path, null, command);

@@ -1,9 +1,7 @@
 using System.Text;
 using FsCheck;
 using FsCheck.Fluent;
-using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Autopilot;
-using RaftSim.Integration.Tests.Transport;
 using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Http;
@@ -87,18 +85,16 @@ public sealed class PayloadTests
     [InlineData("{\"ServerStabilizationTime\":\"y\",\"LastContactThreshold\":\"x\"}", "time: invalid duration \"x\"")]
     public Task Other_invalid_bodies_are_refused(string body, string reason) => Refuses(body, reason);
 
-    // Everything that Go's decoder tolerates is accepted.
+    // Apart from unknown fields, everything that Go's decoder tolerates is accepted.
     [Theory]
     [InlineData("{}")]
     [InlineData("null")]
     [InlineData("null,")]
     [InlineData("{}}")]
     [InlineData("\n{ } trailing \0 bytes")]
-    [InlineData("{\"Nope\":{\"MinQuorum\":[1,{\"a\":\"}\\\"\"}]},\"\":0}")]
     [InlineData("{\"MinQuorum\":null,\"CleanupDeadServers\":null,\"LastContactThreshold\":null,\"CreateIndex\":null}")]
     [InlineData("{\"LastContactThreshold\":\"\",\"ServerStabilizationTime\":\"\"}")]
     [InlineData("{\"CreateIndex\":99999,\"ModifyIndex\":18446744073709551615}")]
-    [InlineData("{\"\\ud800\":\"\\udc00\"}")]
     [InlineData("{\"MinQuorum\":5,\"MinQuorum\":0}")]
     [InlineData("{\"CleanupDeadServers\":false,\"cleanupdeadservers\":true}")]
     public Task Omitted_fields_take_their_defaults(string body) => Accepts(body, Defaults);
@@ -110,18 +106,6 @@ public sealed class PayloadTests
         {
             CleanupDeadServers = false, LastContactThreshold = default, MaxTrailingLogs = 0, ServerStabilizationTime = default,
         });
-
-    [Fact]
-    public async Task A_misspelled_field_is_logged()
-    {
-        ListeningLogger log = new();
-        await using ApiServer api = await ApiServer.StartAsync(
-            new FakeOperator(), static _ => { }, add: services => services.AddSingleton(log.AsProvider()));
-
-        await api.SendAsync("PUT", Path, """{"ModifyIndex":4,"min_quorum":3}""");
-
-        await log.LineWithAsync("Warning: The field \"min_quorum\" in a PUT of the autopilot configuration is unknown");
-    }
 
     [Theory]
     [InlineData("{\"MAXTRAILINGLOGS\":7}")]
@@ -162,13 +146,10 @@ public sealed class PayloadTests
 
     // The depth of nesting has the same limit as in Go, and does not use the call stack.
     [Theory]
-    [InlineData(9_999, null)]
-    [InlineData(10_000, "invalid JSON at line 1, column 10005: more than 10000 levels")]
-    public Task Nesting_is_bounded(int depth, string? reason)
-    {
-        string body = "{\"a\":" + new string('[', depth) + new string(']', depth) + "}";
-        return reason is null ? Accepts(body, Defaults) : Refuses(body, reason);
-    }
+    [InlineData(9_999, "MinQuorum must be a number, not an array")]
+    [InlineData(10_000, "invalid JSON at line 1, column 10013: more than 10000 levels")]
+    public Task Nesting_is_bounded(int depth, string reason) =>
+        Refuses("{\"MinQuorum\":" + new string('[', depth) + new string(']', depth) + "}", reason);
 
     [Fact]
     public async Task Huge_body_is_refused()

@@ -34,7 +34,7 @@ public sealed class BindingTests
         [nameof(ITransport)] = services => services.AddSingleton<ITransport>(_ => throw new NotSupportedException()),
         [nameof(IRaftEngine)] = services => services.AddSingleton<IRaftEngine, DotNextEngine>(),
         [nameof(AutopilotConfig)] = services => services.Configure<AutopilotConfig>(SectionOf("MinQuorum=3")),
-        [nameof(TlsOptions)] = services => services.PostConfigure<TlsOptions>(tls => tls.CaFile = "ca.pem"),
+        [nameof(TlsOptions)] = services => services.PostConfigure<TlsOptions>(tls => (tls.CaFile, tls.Rpc) = ("ca.pem", false)),
         [nameof(TcpTransportOptions)] = services => services.Configure<TcpTransportOptions>(SectionOf("IncomingMax=3")),
     };
 

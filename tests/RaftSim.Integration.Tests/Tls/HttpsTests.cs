@@ -124,6 +124,7 @@ public sealed class HttpsTests : IDisposable
     {
         WebApplication web = OperatorWebHost.Create(new FakeOperator(), "127.0.0.1:0", builder =>
         {
+            ApiServer.AllowAnonymous(builder);
             builder.Services.Configure<OperatorApiOptions>(api => api.Certificates = certificates);
             builder.Logging.AddProvider(_logger.AsProvider(typeof(OperatorWebHost).FullName!));
         });

@@ -298,7 +298,10 @@ public sealed class TlsTrustTests : IDisposable
     private static async Task<WebApplication> ServeAsync(TlsCertificates certificates, Action<HttpContext>? onRequest = null)
     {
         WebApplication api = OperatorWebHost.Create(new FakeOperator(), "127.0.0.1:0", builder =>
-            builder.Services.Configure<OperatorApiOptions>(options => options.Certificates = certificates));
+        {
+            ApiServer.AllowAnonymous(builder);
+            builder.Services.Configure<OperatorApiOptions>(options => options.Certificates = certificates);
+        });
         api.Use((context, next) =>
         {
             onRequest?.Invoke(context);

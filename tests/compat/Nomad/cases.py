@@ -100,13 +100,15 @@ def settings():
             '{"LastContactThreshold":null}', '{"ServerStabilizationTime":[]}', '{"MaxTrailingLogs":-1}',
             '{"MaxTrailingLogs":1.5}', '{"MaxTrailingLogs":"1"}', SETTINGS, '{"MaxTrailingLogs":null}',
             '{"MaxTrailingLogs":7,"MaxTrailingLogs":null}', '{"MinQuorum":-1}', '{"minquorum":3}', '{"MinQuorum":4294967296}',
-            '{"MinQuorum":1.0}', '{"MinQuorum":1e2}', '{"MinQuorum":1,}', '{/**/}', "null,", '{"\\ud800":"\\udc00"}',
-            '{"CleanupDeadServers":"true"}', '{"ModifyIndex":"x"}', '{"cleanup_dead_servers":true}',
+            '{"MinQuorum":1.0}', '{"MinQuorum":1e2}', '{"MinQuorum":1,}', '{/**/}', "null,",
+            '{"CleanupDeadServers":"true"}', '{"ModifyIndex":"x"}',
             '{"EnableRedundancyZones":true,"EnableCustomUpgrades":true,"DisableUpgradeMigration":true}'):
         yield put(CONFIG, body)
         yield get(CONFIG if body.startswith(SETTINGS) else CONFIG + "?after-omitted-fields")
     yield put(CONFIG, '{"CleanupDeadServers":false,"LastContactThreshold":"0s","MaxTrailingLogs":0,"ServerStabilizationTime":"0"}')
     yield get(CONFIG)
+    yield from (put(CONFIG, body) for body in ('{"cleanup_dead_servers":true}', '{"\\ud800":"\\udc00"}'))
+    yield from (put(CONFIG + "?CAS=1", SETTINGS), put(CONFIG + "?namespace=a&idempotency_token=b&wait=1s", SETTINGS))
     yield put(CONFIG, SETTINGS)
     yield Request("GET", CONFIG, keeps={"cas": "ModifyIndex"})
     for query in ("cas=0", "cas=1", "cas=<cas>", "cas=<cas>", "cas=abc", "cas=", "cas=-1", "region=mars", "pretty"):
@@ -209,7 +211,7 @@ def tokens_and_policies():
             'Operator { Policy = "read" }', '{"operator":[{"policy":"read"}]}',
             'operator { capabilities = ["license-read", "keyring-rotate"] }',
             'operator { policy = "read" } operator { policy = "write" }', 'operator "x" { policy = "write" }',
-            'namespace "default" { policy = "raed" }', 'operator { policy = "read" } x ='):
+            'namespace "default" { policy = "raed" }', 'operator { policy = "read" } x =', 'operator { polcy = "read" }'):
         yield policy("tried", rules)
     yield from (Request("DELETE", f"/v1/acl/{path}") for path in ("policy/tried", "policy/none", "token/<unknown>"))
     client = {"Type": "client", "Policies": ["node-read"]}
@@ -238,8 +240,9 @@ def access_commands():
 
 
 def lifetimes():
-    """Only RaftSim creates these tokens, so the lists differ afterwards."""
+    """Only RaftSim creates the first two tokens, and only Nomad the last, so the lists differ afterwards."""
     yield from (put("/v1/acl/token", {"Type": "management", "ExpirationTTL": lifetime}) for lifetime in ("1s", "9000h"))
+    yield put("/v1/acl/token", {"Type": "management", "TTL": "1h"})
 
 
 def without_a_leader():

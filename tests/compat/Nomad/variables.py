@@ -7,7 +7,7 @@ from cases import Command, Request, get, policy, put, settle
 ITEMS = {"Items": {"k": "v"}}
 SPECIFICATIONS = {
     "spec.hcl": 'path = "from/hcl"\nitems {\n  a = "\\xc3\\xa9\\U0001F600${x\\ty}"\n  n = 1\n  b = <<-E\n    x\n   y\n  E\n}\n',
-    "spec.json": '{"path":"from/json","ModifyIndex":0,"Items":{"a":"\\u0000<\\ud83d\\ude00>"},"More":1}',
+    "spec.json": '{"path":"from/json","ModifyIndex":0,"Items":{"a":"\\u0000<\\ud83d\\ude00>"}}',
     "value.txt": "\ufeffone\r\ntwo\x1b[0m\n"}
 
 
@@ -60,20 +60,27 @@ def writes(root):
 def check_and_set(root):
     path = f"{root}/cas"
     for query in ("cas=1", "cas=0", "cas=0", "cas=1", "cas=18446744073709551615", "cas=18446744073709551616", "cas=-1", "cas=x",
-                  "cas=%2B1", "cas=00", "cas=1&cas=", "cas=", "cas"):
+                  "cas=%2B1", "cas=00", "cas=1&cas="):
         yield put(var(f"{path}?{query}"), {"Items": {"query": query}})
     yield from (read_index(path), put(var(path + "?cas=<cas>"), ITEMS), put(var(path + "?cas=<cas>"), ITEMS))
     yield from (delete(f"{path}?cas={index}") for index in ("0", "<cas>", "x", "-1"))
     yield read_index(path)
-    yield from (delete(f"{path}?cas={index}") for index in ("<cas>", "<cas>", "0", ""))
+    yield from (delete(f"{path}?cas={index}") for index in ("<cas>", "<cas>", "0"))
     yield from (get(var(path)), put(var(path + "?cas=x"), "{}"), put(var("a.b?cas=x"), ITEMS))
+
+
+def unknown_names(root):
+    """Only Nomad carries these writes out, so the last deletion makes the clusters equal again."""
+    path = f"{root}/unknown"
+    yield from (put(var(f"{path}?{query}"), ITEMS) for query in ("CAS=1", "check-index=1", "cas=", "cas", "cas=1;", "lock-cas=1"))
+    yield from (put(var(path), ITEMS | {"More": [1]}), delete(path + "?cas="), delete(path, body='{"cas":1}'), delete(path))
 
 
 def bodies(root):
     path = var(f"{root}/body")
     for body in (
             '{"Items":{"a":null}}', '{"items":{"a":"1"}}', '{"Items":{"a":"1"}}x', '{"Items":{"a":"1","a":"2","A":"3"}}',
-            '{"Items":{"a":"1"},"More":[1],"Lock":null}', '{"Items":{"é":"\\ud800 \\u0000 \\u2028 <&> \\ud83d\\ude00"}}'):
+            '{"Items":{"a":"1"},"Lock":null}', '{"Items":{"é":"\\ud800 \\u0000 \\u2028 <&> \\ud83d\\ude00"}}'):
         yield from (put(path, body), get(path))
     yield from (put(path, body) for body in (
         "{", "[]", "null", "1", "{}", "\ufeff{}", '{"Items":{}}', '{"Items":null}', '{"Items":[]}', '{"Items":"x"}',
@@ -174,7 +181,7 @@ def lock_requests(root):
     for times in ({}, {"ttl": "1m"}, *({"TTL": ttl} for ttl in ttls), *({"LockDelay": delay} for delay in delays)):
         yield from (lock("acquire", path, "a", Lock=times), lock("release", path, "a"))
     yield from (lock("acquire", path, "a", Lock={"TTL": True}), lock("acquire", path, "a"), lock("release", path, "a"))
-    for query, body in (("lock-acquire", "{}"), ("lock-acquire=false&cas=", "null"), ("lock-acquire", '{"Lock":{"ID":""}}')):
+    for query, body in (("lock-acquire", "{}"), ("lock-acquire=false", "null"), ("lock-acquire", '{"Lock":{"ID":""}}')):
         yield Request("POST", var(f"{path}?{query}"), body, keeps={"lock": "Lock.ID"})
         yield from (put(var(f"{path}?lock-{operation}"), '{"Lock":{"ID":"<lock>"}}') for operation in ("renew", "release"))
     yield from (put(var(path), ITEMS | {"Lock": {"ID": f"a-of-{path}"}}), lock("acquire", path, "b"), lock("release", path, "a"))
@@ -182,7 +189,7 @@ def lock_requests(root):
 
 
 def requests(root):
-    for function in (writes, check_and_set, bodies, lists, namespaces, blocking, locks, lock_requests):
+    for function in (writes, check_and_set, unknown_names, bodies, lists, namespaces, blocking, locks, lock_requests):
         yield from function(root)
     yield from paths()
 

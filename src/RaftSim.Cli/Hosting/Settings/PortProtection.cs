@@ -3,12 +3,12 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Cli.Settings;
 
-/// <summary>Checks the ports that other machines can reach, which are those that are not on loopback.</summary>
+/// <summary>Checks that ports have the protection that they need, and that which the settings ask for.</summary>
 internal static class PortProtection
 {
     /// <summary>
-    /// Throws <see cref="UsageException"/> if such a port would not authenticate its callers, unless the settings have explicitly
-    /// turned that off.
+    /// Throws <see cref="UsageException"/> if a port beyond loopback would not authenticate its callers, unless the settings have
+    /// explicitly turned that off. It also throws if any port lacks a protection that an ignored setting asks for.
     /// </summary>
     /// <param name="values">The settings.</param>
     /// <param name="http">The HTTP ports.</param>
@@ -24,7 +24,8 @@ internal static class PortProtection
         }
 
         // Incomplete TLS settings get their own error, which does not suggest turning TLS off.
-        bool hasCertificates = generatesCertificates || tls is not { CaFile: "", CertFile: "", KeyFile: "" };
+        bool hasCertificates = generatesCertificates || tls.HasFiles;
+        RejectIgnored(values, hasCertificates, hasAccessControl: AccessFile.IsEnabled(values) || tls.VerifyHttpsClient);
         List<(string Ports, string Protection, string OptOut)> open = [];
         if (!hasCertificates && tls.Rpc)
         {
@@ -53,7 +54,7 @@ internal static class PortProtection
         }
     }
 
-    /// <summary>Warns in one line if such a port has no TLS, or if the HTTP API serves anonymous clients on it.</summary>
+    /// <summary>Warns in one line if a port beyond loopback has no TLS, or serves the HTTP API to anonymous clients.</summary>
     public static void Warn(
         SettingValues values, Terminal terminal, IPEndPoint http, IPEndPoint rpc, TlsCertificates? certificates)
     {
@@ -77,6 +78,30 @@ internal static class PortProtection
             terminal.Error.WriteLine(
                 $"warning: other machines can reach this server, which has no {string.Join(" and no ", missing)}");
         }
+    }
+
+    private static void RejectIgnored(SettingValues values, bool hasCertificates, bool hasAccessControl)
+    {
+        // The command cluster generates certificates with this setting, so only the command server can lack them here.
+        if (!hasCertificates && IsOn(values.TextOrNull(KnownSettings.ClusterTls)))
+        {
+            throw new UsageException(
+                $"{values.NameOf(KnownSettings.ClusterTls)} is ignored, because only \"raftsim cluster\" generates certificates, "
+                + "so this server would have no TLS. Set --tls-ca-file, --tls-cert-file and --tls-key-file, or remove it");
+        }
+
+        foreach (SourcedSetting entry in values.Misplaced.Where(static one => IsOn(one.Text)))
+        {
+            bool isTls = KnownSettings.IsAboutTls(entry.Setting.Name);
+            if (KnownSettings.IsAboutSecurity(entry.Setting.Name) && !(isTls ? hasCertificates : hasAccessControl))
+            {
+                throw new UsageException(
+                    $"{entry.Name} is ignored, so the server would have no {(isTls ? "TLS" : "access control")}. Write it as "
+                    + $"{entry.Setting.Key} in the section {Setting.Section}, or start in a directory without this file");
+            }
+        }
+
+        static bool IsOn(string? text) => !string.IsNullOrEmpty(text) && (!bool.TryParse(text, out bool isOn) || isOn);
     }
 
     private static bool IsExposed(IPEndPoint port) => !IPAddress.IsLoopback(port.Address);

@@ -5,9 +5,13 @@ using static RaftSim.Http.Access.UserText;
 namespace RaftSim.Http.Access.Policies;
 
 /// <summary>
-/// Parses a policy, in HCL or JSON, by Nomad's rules: keywords are case-insensitive, an unknown block is an error, and an
-/// unknown attribute is ignored. Job-related blocks are validated but have no effect.
+/// Parses a policy, in HCL or JSON, by Nomad's rules: keywords are case-insensitive, and job-related blocks are
+/// validated but have no effect. Unlike in Nomad, an unknown name at any depth is an error.
 /// </summary>
+/// <remarks>
+/// Invariant: a stored policy has the same meaning on servers of every release. So the check of names only refuses a new text,
+/// and never changes the rules that are read from one.
+/// </remarks>
 internal static class PolicyParser
 {
     private const int NameLengthMax = 128;
@@ -34,12 +38,17 @@ internal static class PolicyParser
             throw new FormatException("the text must have a block, such as operator { policy = \"read\" }");
         }
 
+        if (!isStored && PolicyNames.FindUnknown(blocks) is { } unknown)
+        {
+            throw new FormatException(unknown);
+        }
+
         PolicyRules rules = default;
         HashSet<string> seen = new(StringComparer.Ordinal);
         foreach (HclItem block in blocks)
         {
-            BlockKind kind = BlockKind.All.FirstOrDefault(kind => HasName(block, kind.Type)) ?? throw new FormatException(
-                $"{Quote(block.Name)} must be one of {string.Join(", ", BlockKind.All.Select(static kind => kind.Type))}");
+            BlockKind kind = BlockKind.All.FirstOrDefault(kind => HasName(block, kind.Type))
+                ?? throw new FormatException(PolicyNames.FindUnknown([block]));
             CheckKeys(block, kind, isRepeated: !seen.Add(kind.Type));
             rules = rules.With(RulesOf(kind, block.Value.Items ?? throw new FormatException($"{kind.Type} must be a block")));
         }
@@ -66,6 +75,20 @@ internal static class PolicyParser
         catch (FormatException)
         {
             return [];
+        }
+    }
+
+    /// <summary>Describes the first unknown name of a stored policy, or returns <see langword="null"/>.</summary>
+    public static string? FindUnknownName(string text)
+    {
+        try
+        {
+            return PolicyNames.FindUnknown(BlocksOf(text, isStored: true));
+        }
+        catch (FormatException)
+        {
+            // Version 0.1 also stored texts that are not HCL.
+            return null;
         }
     }
 

@@ -6,26 +6,30 @@ namespace RaftSim.Http.Bodies;
 
 /// <summary>
 /// The payload of <c>PUT …/autopilot/configuration</c>, decoded as in Nomad: names are case-insensitive, the last duplicate
-/// wins, and members that are <c>null</c> or unknown are ignored, as is everything after the first value. The payload is a
-/// complete new configuration, so a missing member takes its documented default, where Nomad stores zero. Values are not
-/// validated. Source: Nomad api/operator_autopilot.go.
+/// wins, and members that are <c>null</c> are ignored, as is everything after the first value. Unlike in Nomad, an unknown
+/// member is an error. The payload is a complete new configuration, so a missing member takes its documented default, where Nomad
+/// stores zero. Values are not validated. Source: Nomad api/operator_autopilot.go.
 /// </summary>
 internal static class AutopilotConfigurationPayload
 {
+    private static readonly string[] _fields =
+    [
+        "CleanupDeadServers", "LastContactThreshold", "MaxTrailingLogs", "MinQuorum", "ServerStabilizationTime",
+        "EnableRedundancyZones", "DisableUpgradeMigration", "EnableCustomUpgrades", "CreateIndex", "ModifyIndex",
+    ];
+
     /// <summary>Decodes a body. If this fails, returns false and the reason, without a prefix.</summary>
     /// <param name="body">The body.</param>
     /// <param name="config">The configuration.</param>
     /// <param name="error">The reason.</param>
-    /// <param name="onUnknown">Gets the first unknown name of a valid body.</param>
-    public static bool TryDecode(
-        ReadOnlyMemory<byte> body, out AutopilotConfig config, out string error, Action<string>? onUnknown = null)
+    public static bool TryDecode(ReadOnlyMemory<byte> body, out AutopilotConfig config, out string error)
     {
         config = AutopilotConfig.Default;
         try
         {
             if (RawJson.TryFind(body, out RawJson json, out error) && json.Is(JsonTokenType.StartObject, "the body"))
             {
-                config = Read(json, onUnknown);
+                config = Read(json);
             }
         }
         catch (FormatException e)
@@ -36,12 +40,11 @@ internal static class AutopilotConfigurationPayload
         return error.Length == 0;
     }
 
-    private static AutopilotConfig Read(RawJson json, Action<string>? onUnknown)
+    private static AutopilotConfig Read(RawJson json)
     {
         AutopilotConfig config = AutopilotConfig.Default;
         string lastContact = "";
         string stabilization = "";
-        string? unknownName = null;
         foreach (RawJsonMember member in json.Members())
         {
             string name = member.Name;
@@ -77,23 +80,16 @@ internal static class AutopilotConfigurationPayload
                     _ = CountOf(value, name);
                     break;
                 default:
-                    unknownName ??= name;
-                    break;
+                    throw new FormatException(UnknownName.Describe("field", name, "the body", _fields));
             }
         }
 
         // As in Nomad, an empty string counts as omitted.
-        config = config with
+        return config with
         {
             LastContactThreshold = lastContact.Length > 0 ? Duration.Parse(lastContact) : config.LastContactThreshold,
             ServerStabilizationTime = stabilization.Length > 0 ? Duration.Parse(stabilization) : config.ServerStabilizationTime,
         };
-        if (unknownName is not null)
-        {
-            onUnknown?.Invoke(unknownName);
-        }
-
-        return config;
     }
 
     private static ulong? CountOf(RawJson value, string name)

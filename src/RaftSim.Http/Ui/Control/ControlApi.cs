@@ -38,7 +38,7 @@ internal sealed class ControlApi(ApiPipeline pipeline, BodyReader bodies, Cluste
 
     private async Task<ApiResult> ExecuteAsync(ApiRequest request)
     {
-        if (Rejection(request) is { } rejection)
+        if ((Rejection(request) ?? WriteCheck.Refusal(request)) is { } rejection)
         {
             return rejection;
         }
@@ -67,6 +67,12 @@ internal sealed class ControlApi(ApiPipeline pipeline, BodyReader bodies, Cluste
         try
         {
             parsed = JsonSerializer.Deserialize(body.Bytes.Span, UiJsonContext.Default.ControlBody);
+            _ = RawJson.TryFind(body.Bytes, out RawJson json, out _);
+            new RequestFields(json, "the body").RejectUnknown(nameof(ControlBody.Action), nameof(ControlBody.Server));
+        }
+        catch (FormatException e)
+        {
+            return Invalid(e.Message);
         }
         catch (JsonException)
         {

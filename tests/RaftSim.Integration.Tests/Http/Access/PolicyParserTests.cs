@@ -13,6 +13,7 @@ public sealed class PolicyParserTests
 {
     // What Nomad 1.11.3 answered to each policy, in which ¶ is a line break: 400, or the rights of a token that has it.
     // r, w: operator read and write; s: save a snapshot; n: node read; a, A: agent read and write; -: none.
+    // After a question mark, Nomad has ignored an unknown name. Only a stored policy has those rights here.
     private const string Verdicts = """
         r   operator { policy = "read" }
         rws operator { policy = "write" }
@@ -29,7 +30,7 @@ public sealed class PolicyParserTests
         400 operator { policy: "read" }
         400 operator { policy = "read"; }
         r   operator { policy = "read", }
-        -   operator { polcy = "write" }
+        ?-  operator { polcy = "write" }
         -   operator {}
         r   Operator { Policy = "read" }
         r   "operator" = { "policy" = "read" }
@@ -45,8 +46,8 @@ public sealed class PolicyParserTests
         rws operator { policy = "write" capabilities = ["deny"] }
         400 operator { capabilities = "snapshot-save" }
         400 operator { capabilities = ["save"] }
-        r   operator { policy = "read" a = 1 b = -2.5e3 c = true d = [1, [2], {e = 0x1F}] f "g" { h = "${"i"}" } }
-        r   operator { policy = "read" note = <<-END¶  "a text"¶  END¶}
+        ?r  operator { policy = "read" a = 1 b = -2.5e3 c = true d = [1, [2], {e = 0x1F}] f "g" { h = "${"i"}" } }
+        ?r  operator { policy = "read" note = <<-END¶  "a text"¶  END¶}
         400 operator { policy = <<END¶read¶END¶}
         r   # a comment¶operator { /* b */ policy = "read" } // c
         400 operator { policy = "read" } /* open
@@ -56,7 +57,7 @@ public sealed class PolicyParserTests
         naA node { policy = "read" }, agent { policy = "write" }
         400 node {}
         400 agent { capabilities = ["x"] }
-        a   agent { policy = "read" capabilities = 5 }
+        ?a  agent { policy = "read" capabilities = 5 }
         -   quota { policy = "read" } plugin { policy = "list" } sentinel { capabilities = ["sentinel-read"] }
         400 quota { policy = "list" }
         400 plugin { policy = "scale" }
@@ -114,6 +115,9 @@ public sealed class PolicyParserTests
     ];
 
     private static IEnumerable<(string Verdict, string Text)> Cases =>
+        Rows.Select(static one => one.Verdict is ['?', ..] ? ("400", one.Text) : one);
+
+    private static IEnumerable<(string Verdict, string Text)> Rows =>
         Verdicts.Split('\n').Select(static line => (line[..4].Trim(), line[4..].Trim().Replace('¶', '\n')));
 
     private static string[] Valid => [.. Cases.Where(static one => one.Verdict is not "400").Select(static one => one.Text)];
@@ -126,6 +130,11 @@ public sealed class PolicyParserTests
         string text = one.Text.ReplaceLineEndings(lineBreak);
         Assert.Equal(one.Verdict, Refusal(() => PolicyParser.Read(text)) is null ? LettersOf(PolicyParser.Read(text)) : "400");
     });
+
+    [Fact]
+    public void A_stored_policy_with_an_unknown_name_has_the_same_meaning_as_in_Nomad() => AssertEach(
+        Rows.Where(static one => one.Verdict is ['?', ..]),
+        one => Assert.Equal(one.Verdict[1..], LettersOf(new StoredPolicy("", "", one.Text).ReadRules())));
 
     // Release 0.12.0 reads Text with the same parser.
     [Fact]

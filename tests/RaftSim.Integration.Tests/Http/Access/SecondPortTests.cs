@@ -41,7 +41,8 @@ public sealed class SecondPortTests
     [InlineData("0.0.0.0:4646", true)]
     public async Task A_port_serves_without_tokens_on_loopback_or_if_it_says_so(string listen, bool allowsAnonymous)
     {
-        await using WebApplication port = Create(new FakeOperator(), listen, access => access.AllowAnonymous = allowsAnonymous);
+        await using ServerHost server = await TestBed.StartSingleAsync();
+        await using WebApplication port = Create(server, listen, access => access.AllowAnonymous = allowsAnonymous);
 
         await port.StartAsync();
 
@@ -51,7 +52,8 @@ public sealed class SecondPortTests
     [Fact]
     public async Task A_listener_that_the_program_adds_to_a_loopback_port_stays_closed()
     {
-        await using WebApplication port = Create(new FakeOperator(), "127.0.0.1:4646");
+        await using ServerHost server = TestBed.Single(new SumMachine());
+        await using WebApplication port = Create(server, "127.0.0.1:4646");
         await port.StartAsync();
 
         HttpContext done = await port.GetTestServer().SendAsync(context =>

@@ -116,6 +116,12 @@ public sealed class VarInputTests : IDisposable
             return null;
         });
 
+    [Theory]
+    [InlineData("""{"Path":"a","modify_index":7}""", "\"modify_index\".*\"ModifyIndex\"")]
+    [InlineData("""{"Path":"a","Lock":{"Delay":"1s"}}""", "\"Delay\".*\"LockDelay\"")]
+    public void A_specification_in_JSON_has_no_unknown_field(string json, string error) =>
+        Assert.Matches(error, Assert.Throws<FormatException>(() => VarInput.Parse(json, isHcl: false)).Message);
+
     [Fact]
     public void Escapes_are_read_exactly() => Assert.Equal(
         "é😀A\n${\\n}", VarInput.Parse("""items { k = "\xc3\251\U0001F600\u0041\n${\n}" }""", isHcl: true).Items!["k"]);
