@@ -364,6 +364,8 @@ public sealed class AutopilotPromoterTests
     [Theory]
     [InlineData("s1 leader zone=a; s2 nonvoter zone=a; s3 nonvoter zone=a; s4 voter zone=b; s5 nonvoter zone=b", 0, 3)]
     [InlineData(SixInThreeZones, 1, 4)]
+    [InlineData("s1 leader zone=a; s2 voter zone=b; s3 nonvoter zone=c dead; s4 voter zone=a", 1, 1)]
+    [InlineData("s1 leader zone=a; s2 voter zone=b; s3 nonvoter zone=c dead; s4 voter zone=a; s5 nonvoter zone=a", 1, 2)]
     public void Optimistic_failure_tolerance_adds_what_zones_can_lose(string cluster, int tolerance, int optimistic)
     {
         AutopilotState state = PolicyModel.Of(cluster).State;

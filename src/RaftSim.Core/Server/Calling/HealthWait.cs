@@ -129,7 +129,7 @@ internal sealed class HealthWait(Func<AutopilotState, bool> condition, string co
             Healthy = healthy.Count == servers.Length,
             FailureTolerance = tolerance,
             RedundancyZones = zones,
-            OptimisticFailureTolerance = tolerance + zones.Sum(static zone => zone.FailureTolerance),
+            OptimisticFailureTolerance = AutopilotPromoter.OptimisticTolerance(tolerance, zones, healthy.Contains),
         };
     }
 
