@@ -50,6 +50,22 @@ public sealed class FailedCommandScriptTests
 
     [Theory]
     [Seeds]
+    public void The_log_asks_to_start_a_missing_server_only_if_it_is_silent(ulong seed)
+    {
+        TimedCluster cluster = Form(seed);
+        cluster.Stall(cluster.Other);
+        cluster.Send(Leader, Overflow);
+
+        cluster.Forbid(AsksToStart, cluster.Options.FailureTimeout * 2, "the log asks to start a server that runs");
+        cluster.World.Kill(cluster.Other);
+        cluster.Await(AsksToStart, cluster.Options.FailureTimeout * 2, "the log does not name the stopped server");
+
+        bool AsksToStart() => cluster.Servers.SelectMany(cluster.EventsOf)
+            .Any(raised => raised.Text.Contains($"start s{cluster.Other}", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [Seeds]
     public void Keys_survive_a_rebuild_and_keep_the_failure(ulong seed)
     {
         TimedCluster cluster = Form(seed);
