@@ -46,6 +46,9 @@ public sealed record PeerHealth(RaftPeer Peer)
     /// <summary>How its state differs from that of other voters; empty if it does not.</summary>
     internal string Divergence { get; init; } = "";
 
+    /// <summary>Why it applies no entries; empty if it does.</summary>
+    internal string ApplyStall { get; init; } = "";
+
     internal static PeerHealth Read(JsonFields json) => new(RaftPeer.Read(json))
     {
         IsHealthy = json["Healthy"].Bool,
@@ -56,5 +59,6 @@ public sealed record PeerHealth(RaftPeer Peer)
         LastIndex = json[nameof(LastIndex)].Number,
         StableSince = json[nameof(StableSince)].Time,
         Divergence = json[nameof(Divergence)]["Message"].Text,
+        ApplyStall = json[nameof(ApplyStall)]["Message"].Text,
     };
 }

@@ -119,7 +119,7 @@ public sealed partial class AutopilotDriver
             _respondedTo[local] = now;
             _fetchedStats[local] = new(Duration.Zero, view.LastTerm, view.LastIndex)
             {
-                Divergence = view.Divergence, IsDiskStalled = view.IsDiskStalled,
+                Divergence = view.Divergence, IsDiskStalled = view.IsDiskStalled, ApplyStall = view.ApplyStall,
             };
         }
 

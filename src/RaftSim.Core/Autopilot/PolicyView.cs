@@ -13,6 +13,9 @@ internal sealed record PolicyServer(
     /// <summary>Whether it runs the newest version of the cluster, as far as is known.</summary>
     public bool IsNewest { get; set; }
 
+    /// <inheritdoc cref="AutopilotEngine.IsOnlyApplyStalled"/>
+    public bool IsOnlyApplyStalled { get; init; }
+
     public ServerId Id => State.Server.Id;
 
     public string Name => AutopilotEngine.NameOf(State.Server);
@@ -103,7 +106,10 @@ internal sealed class PolicyView
                 ServerTraits.ZoneOf(server.Server, config),
                 version,
                 ServerTraits.IsReadReplica(server.Server),
-                AutopilotEngine.IsStable(server.Health, inputs.Now, stabilization));
+                AutopilotEngine.IsStable(server.Health, inputs.Now, stabilization))
+            {
+                IsOnlyApplyStalled = AutopilotEngine.IsOnlyApplyStalled(inputs, server),
+            };
         }
 
         for (int i = 0; i < servers.Length; i++)

@@ -15,7 +15,9 @@ internal sealed class ZonePlan
         _servers = servers;
         PolicyServer[] voters = [.. servers.Where(static server => server.IsVoter && server.IsHealthy)];
         Standbys = new(servers.Where(static server => server.IsPromotable));
-        _voter = voters.FirstOrDefault();
+
+        // A voter that cannot apply still commits. Its standby gets the same command, and may be about to hang, too.
+        _voter = voters.FirstOrDefault() ?? servers.FirstOrDefault(static server => server.IsVoter && server.IsOnlyApplyStalled);
         SurplusVoters = voters.Length > 1 ? voters[1..] : [];
         if (_voter is null && Standbys.TryDequeue(out PolicyServer? successor))
         {
@@ -29,14 +31,14 @@ internal sealed class ZonePlan
     /// <summary>The servers that could be promoted in addition to the zone's own voter, best first.</summary>
     public Queue<PolicyServer> Standbys { get; }
 
-    /// <summary>Whether the zone has no healthy voter.</summary>
+    /// <summary>Whether the zone has no voter that is healthy, or only cannot apply.</summary>
     public bool LacksHealthyVoter => _voter is null;
 
     /// <summary>
     /// Whether the zone has no healthy server, and either has a voter or cannot recover because none of its servers is alive. A
     /// zone that is only just joining is not lost.
     /// </summary>
-    public bool IsLost => _servers.All(static server => !server.IsHealthy)
+    public bool IsLost => _voter is null && _servers.All(static server => !server.IsHealthy)
         && (_servers.Any(static server => server.IsVoter) || _servers.All(static server => !server.IsAlive));
 
     public void AddPromotion(List<SuffrageChange> changes)
@@ -55,7 +57,7 @@ internal sealed class ZonePlan
     public void DemoteDead(List<SuffrageChange> changes, bool cleansUpDead)
     {
         string replacement = (_voter ?? _successor)?.Name ?? "";
-        foreach (PolicyServer server in _servers.Where(static server => server.IsVoter && !server.IsHealthy))
+        foreach (PolicyServer server in _servers.Where(server => server.IsVoter && !server.IsHealthy && server.Id != _voter?.Id))
         {
             if (replacement.Length > 0)
             {

@@ -290,6 +290,9 @@ public enum ReasonCode : byte
 
     /// <summary>A recovery has removed the server, whose data may have writes that the cluster lacks.</summary>
     RemovedByRecovery,
+
+    /// <summary>The server has committed entries waiting, and has applied none for the stall timeout.</summary>
+    ApplyStalled,
 }
 
 /// <summary>

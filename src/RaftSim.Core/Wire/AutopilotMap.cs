@@ -151,7 +151,11 @@ internal static class AutopilotMap
         LastIndex = stats.LastIndex.Value,
         Divergence = ChecksumMap.To(stats.Divergence),
         IsDiskStalled = stats.IsDiskStalled,
+        ApplyStall = To(stats.ApplyStall),
     };
+
+    private static Proto.ApplyStall? To(ApplyStall stall) =>
+        stall == default ? null : new() { Index = stall.Index.Value, Length = stall.Length.Nanos, Cause = (uint)stall.Cause };
 
     private static ServerStats From(Proto.ServerStats? stats) => stats is null
         ? throw new WireFormatException("the stats of a server are missing")
@@ -159,6 +163,9 @@ internal static class AutopilotMap
         {
             Divergence = ChecksumMap.From(stats.Divergence),
             IsDiskStalled = stats.IsDiskStalled,
+            ApplyStall = stats.ApplyStall is { } stall
+                ? new(new(stall.Index), new(stall.Length), (ApplyStallCause)stall.Cause)
+                : default,
         };
 
     private static Proto.AutopilotServerState To(AutopilotServerState server) => new()

@@ -152,6 +152,7 @@ internal sealed class PolledFacts
             LastTerm = stats.LastTerm.Value,
             LastIndex = stats.LastIndex.Value,
             Divergence = state.Stats.Divergence is { IsDetected: true } divergence ? divergence.Text : "",
+            ApplyStall = state.Stats.ApplyStall is { IsDetected: true } stall ? stall.Text : "",
         };
     }
 }

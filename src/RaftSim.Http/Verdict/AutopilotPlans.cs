@@ -10,12 +10,12 @@ internal static partial class AutopilotPlans
     // Stands in for the server name, so that the plans of several servers can be compared.
     private const string Placeholder = "\0";
 
-    /// <summary>Returns one sentence per group of servers with the same plan; empty without a health report.</summary>
+    /// <summary>Returns one sentence per group of servers with the same plan; without a health report, only its cause.</summary>
     public static IReadOnlyList<string> Of(ClusterStatus status)
     {
         if (!status.HasHealthReport)
         {
-            return [];
+            return status.Facts.Problem is "" ? [] : [status.Facts.Problem];
         }
 
         IEnumerable<string> serverPlans = status.Peers.Select(server => (Server: server, Plan: PlanFor(server, status)))

@@ -77,13 +77,18 @@ internal sealed class ClusterStatus
     /// <summary>The servers whose state is reported as different.</summary>
     public StatusServer[] Diverged => [.. Peers.Where(static server => server.Divergence.Length > 0)];
 
+    /// <summary>The running servers that apply no entries, except those that are known to wait for a skip.</summary>
+    public StatusServer[] Hung => [.. Peers.Where(static server => server.Health is "cannot-apply")];
+
     /// <summary>
-    /// Why the queried server, or one that it refuses, is outside its cluster; then a pending skip, and each divergence.
+    /// Why the queried server, or one that it refuses, is outside its cluster; then a pending skip, each server that cannot
+    /// apply, and each divergence.
     /// </summary>
     public IEnumerable<string> Reasons =>
         Recovered.Select(static server => RecoveryGuard.DescribeRecovered(server.Name, new(server.Label.Address)))
             .Union(MembershipReasons.Select(static reason => reason.Message), StringComparer.Ordinal)
             .Concat(Facts.PendingSkip is { } skip ? [skip.Message] : [])
+            .Concat(Hung.Select(static server => $"{server.Name} cannot apply: {server.ApplyStall}"))
             .Concat(Diverged.Select(static server => $"{server.Name} has diverged: {server.Divergence}"));
 
     /// <summary>The remedies for servers outside their cluster, most urgent first.</summary>

@@ -62,4 +62,7 @@ internal sealed record ReportedHealth(bool IsHealthy, string Status)
 
     /// <summary>How its state differs from that of other voters; empty if it does not.</summary>
     public string Divergence { get; init; } = "";
+
+    /// <summary>Why it applies no entries; empty if it does.</summary>
+    public string ApplyStall { get; init; } = "";
 }

@@ -28,7 +28,8 @@ internal static class StatusAdvice
     public static IEnumerable<string> For(ClusterStatus status)
     {
         // The remedy for the most urgent reason replaces the guesses.
-        IEnumerable<string> remedies = status.Remedies.Take(1).Concat(status.Diverged is [] ? [] : [DataRemedies.ForDivergence]);
+        IEnumerable<string> remedies = status.Remedies.Take(1).Concat(status.Diverged is [] ? [] : [DataRemedies.ForDivergence])
+            .Concat(status.Hung is [] ? [] : [DataRemedies.ForApplyStall]);
         IEnumerable<string> steps = (status.Verdict, status.Facts.OwnReasons) switch
         {
             // A server that is started without the setting would only stop again.
@@ -49,7 +50,8 @@ internal static class StatusAdvice
     {
         { Facts.OwnReasonKind: MembershipReasonKind.Removed } => Urgency.AskAnother,
         { Facts.OwnReasonKind: MembershipReasonKind.Copy or MembershipReasonKind.Refused or MembershipReasonKind.Split }
-            or { HasMissedRecovery: true } or { Facts.PendingSkip: not null } or { Diverged: [_, ..] } => Urgency.Now,
+            or { HasMissedRecovery: true } or { Facts.PendingSkip: not null } or { Diverged: [_, ..] }
+            or { Hung: [_, ..] } => Urgency.Now,
         { Facts.HasEmptyConfiguration: true } => Urgency.NoCluster,
         { Verdict: StatusVerdict.NoLeader } when IsOutside(status) => Urgency.AskAnother,
         { Verdict: StatusVerdict.NoLeader } => IsElecting(status) ? Urgency.Wait : Urgency.Now,

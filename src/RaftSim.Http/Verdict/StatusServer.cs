@@ -7,7 +7,7 @@ namespace RaftSim.Http.Verdict;
 /// <param name="Role">leader, voter, non-voter, replica, none outside the Raft configuration, or unknown.</param>
 /// <param name="Health">
 /// healthy; alive or unknown without a health report; otherwise the cause: failed, left, unreachable, no-contact, lagging,
-/// diverged, awaits-skip, unchecked or unhealthy. Outside the Raft configuration: joining, refused or removed.
+/// diverged, awaits-skip, cannot-apply, unchecked or unhealthy. Outside the Raft configuration: joining, refused or removed.
 /// </param>
 internal sealed record StatusServer(ServerLabel Label, string Role, string Health)
 {
@@ -40,6 +40,9 @@ internal sealed record StatusServer(ServerLabel Label, string Role, string Healt
 
     /// <summary>How its state differs from that of other voters; empty if it does not.</summary>
     public string Divergence { get; init; } = "";
+
+    /// <summary>Why it applies no entries; empty if it does.</summary>
+    public string ApplyStall { get; init; } = "";
 
     /// <summary>Whether its log has a recovery that the leader's log lacks.</summary>
     public bool HasLaterRecovery { get; init; }

@@ -69,6 +69,7 @@ internal sealed class StatusServerClassifier(ClusterFacts facts)
             Lag = lag is { } entries ? (long)Int128.Clamp(entries, 0, long.MaxValue) : null,
             LastContact = stats?.LastContact,
             Divergence = peer.Health?.Divergence ?? "",
+            ApplyStall = peer.Health?.ApplyStall ?? "",
             HasLaterRecovery = leader is { LastTerm: > 0 } && stats is not null
                 && RecoveryTerms.SpansRecovery(new(leader.LastTerm), new(stats.LastTerm)),
         };
@@ -97,6 +98,7 @@ internal sealed class StatusServerClassifier(ClusterFacts facts)
             (_, not null) when facts.PendingSkip?.Waiting.Contains(new(server.Label.Id)) == true => "awaits-skip",
             _ when server.Divergence.Length > 0 => "diverged",
             (_, true) => "healthy",
+            (_, false) when server.ApplyStall.Length > 0 => "cannot-apply",
             (_, false) when server.LastContact is null || isContactOverdue => "no-contact",
             (_, false) => isLagging ? "lagging" : "unhealthy",
             _ when _health.Length > 0 => "unchecked",

@@ -101,7 +101,8 @@ internal static partial class ServerLog
         }
 
         bool isWarning = raised.Kind == ServerEventKind.Refused || raised.Code.Action == EventAction.RefillLog
-            || raised.Code.Reason == ReasonCode.StateDiffers;
+            || raised.Code.Reason == ReasonCode.StateDiffers
+            || raised.Code is { Reason: ReasonCode.ApplyStalled, Phase: EventPhase.Failed };
         return isWarning ? LogLevel.Warning : LogLevel.Information;
     }
 

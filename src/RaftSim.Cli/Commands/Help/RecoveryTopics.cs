@@ -19,6 +19,8 @@ internal static partial class RecoveryTopics
         ("missing-data", "Servers without their data"),
         ("unusable-data", "Unusable data"),
         ("poison-command", "Poison command"),
+        ("hung-command", "Hung command"),
+        ("stack-overflow", "Stack overflow"),
         ("divergence", "Divergence"),
         ("two-clusters", "Two clusters"),
         ("copied-directory", "Copied directory"),

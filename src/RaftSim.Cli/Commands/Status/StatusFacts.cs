@@ -100,6 +100,7 @@ internal static class StatusFacts
         LastTerm = health.LastTerm,
         LastIndex = health.LastIndex,
         Divergence = health.Divergence,
+        ApplyStall = health.ApplyStall,
     };
 
     private static MembershipReason ReasonOf(JsonFields reason, MembershipReasonKind kind) =>

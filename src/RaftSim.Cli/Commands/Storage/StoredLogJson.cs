@@ -156,6 +156,11 @@ internal static class StoredLogJson
             json.WriteString("Kind", entry.Kind.ToString().ToLowerInvariant());
             json.WriteNumber("Bytes", entry.Payload.Length);
             json.WriteString("What", EntrySummary.Of(entry));
+            if (EntrySummary.SkipValueOf(entry) is { } value)
+            {
+                json.WriteString("SkipCommands", value);
+            }
+
             if (showsContent && CommandContent.Of(entry) is { } content)
             {
                 json.WriteString(content.IsText ? "Text" : "Base64", content.Value);

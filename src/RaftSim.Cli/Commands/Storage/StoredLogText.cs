@@ -25,7 +25,7 @@ internal static class StoredLogText
         {
             output.WriteLine();
             output.WriteLine("Entries");
-            Columns.Print(output, "  ", [["Index", "Term", "Kind", "Bytes", "What"], .. listed.Select(RowOf)]);
+            Columns.Print(output, "  ", [["Index", "Term", "Kind", "Bytes", "SkipCommands", "What"], .. listed.Select(RowOf)]);
             if (view.ShowsContent)
             {
                 PrintContent(listed, output);
@@ -142,7 +142,7 @@ internal static class StoredLogText
     private static string[] RowOf(LogEntry entry) =>
     [
         entry.Index.ToString(), entry.Term.ToString(), entry.Kind.ToString().ToLowerInvariant(),
-        FormatNumber(entry.Payload.Length), EntrySummary.Of(entry),
+        FormatNumber(entry.Payload.Length), EntrySummary.SkipValueOf(entry) ?? "", EntrySummary.Of(entry),
     ];
 
     private static string FormatNumber(IFormattable number) => number.ToString(null, CultureInfo.InvariantCulture);

@@ -258,6 +258,14 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
         return node is not MemberView.Unknown ? node : id.ToString();
     }
 
+    // Returns stats that reproduce the leader's verdict, some of whose inputs it does not send.
+    private static ServerStats StatsOf(AutopilotServerState server, AutopilotServerState leader) => server switch
+    {
+        { Health.Healthy: true } => leader.Stats with { IsDiskStalled = false, ApplyStall = default },
+        { Stats.ApplyStall.IsDetected: true } => server.Stats,
+        _ => default,
+    };
+
     // A new leader does not wait for the stabilization time, so every healthy server counts as stable.
     private AutopilotInputs InputsOf(AutopilotState state, AutopilotServerState leader) => new()
     {
@@ -270,13 +278,7 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
                 server.Id, server.Address, server.Suffrage == Suffrage.Voter ? RaftSuffrage.Voter : RaftSuffrage.NonVoter)),
         ],
         KnownServers = [.. state.Servers.Select(server => WithLatestTags(server.Server, agent))],
-
-        // These reproduce the leader's verdicts, some of whose inputs it does not send.
-        FetchedStats =
-        [
-            .. state.Servers.Select(server => KeyValuePair.Create(
-                server.Server.Id, server.Health.Healthy ? leader.Stats with { IsDiskStalled = false } : default)),
-        ],
+        FetchedStats = [.. state.Servers.Select(server => KeyValuePair.Create(server.Server.Id, StatsOf(server, leader)))],
         Upgrade = UpgradeVoters.Read(agent.Status.Configuration.Upgrade, agent.Status.Configuration.VoterCount),
         Leader = state.Leader,
         IsLeader = true,

@@ -58,11 +58,6 @@ internal sealed class LeaderAutopilot(
 
     private Divergence Divergence => reports.Checksums.Latest.Divergence;
 
-    // An entry gets the request timeout to replicate, and the server then gets the failure timeout. The default of 15 s is enough
-    // for the largest command at 1 Mbit/s, which takes 8.4 s. The sum saturates, because neither setting has an upper limit.
-    private Duration StallTimeout =>
-        new((long)Int128.Min((Int128)self.Options.RequestTimeout.Nanos + self.Options.FailureTimeout.Nanos, long.MaxValue));
-
     /// <summary>Stops autopilot and clears its history, because the term has ended.</summary>
     public void Stop()
     {
@@ -84,7 +79,11 @@ internal sealed class LeaderAutopilot(
         RaftStatus status = self.Raft.Status;
         LogPosition last = new(status.LastIndex, status.LastTerm);
         AutopilotInputs inputs = _view.Gather(self.Id, status.Configuration, last, state.Autopilot, now, self.WallTimeAt(now));
-        inputs = inputs with { Commit = status.Commit, StallTimeout = StallTimeout, IsDiskStalled = _isDiskStalled };
+        inputs = inputs with
+        {
+            Commit = status.Commit, StallTimeout = self.StallTimeout, IsDiskStalled = _isDiskStalled,
+            ApplyStall = reports.ApplyStall,
+        };
         inputs = PruneDelays.AddTo(inputs, now);
         return IsPassive ? inputs with { ReconciliationEnabled = false, Divergence = Divergence } : inputs;
     }
@@ -184,6 +183,12 @@ internal sealed class LeaderAutopilot(
         if (Divergence.IsDetected)
         {
             problems.Add("autopilot makes no changes while the leader's state diverges");
+        }
+
+        // A new leader starts autopilot only after the entries of earlier terms, which may not fit into the apply window.
+        if (!Driver.IsRunning && reports.ApplyStall is { IsDetected: true } stall)
+        {
+            problems.Add($"{self.Options.Name} cannot apply: {stall.Text}; run raftsim help hung-command");
         }
 
         if (IsSkipPending)

@@ -15,6 +15,8 @@ internal sealed class StatusReports(
 
     public TrialConnections Trials => trials;
 
+    public ApplyStall ApplyStall => applier.Stalls.Current;
+
     /// <summary>Describes this server and all members that it knows.</summary>
     public AgentReply DescribeAgent(MonoTime now)
     {
@@ -93,6 +95,7 @@ internal sealed class StatusReports(
         {
             Divergence = checksums.Latest.Divergence,
             IsDiskStalled = log.IsDiskStalled(now),
+            ApplyStall = ApplyStall,
         };
         return new(request.Round, stats)
         {

@@ -23,6 +23,11 @@ internal static class DataRemedies
         + $"First save each server's own state with raftsim operator snapshot save -stale. {Manual}#divergence, "
         + $"{Help} divergence";
 
+    /// <summary>The remedy for a server that applies no entries.</summary>
+    public const string ForApplyStall =
+        "Skip no command yet: another server may have acknowledged it. First see in raftsim status which servers cannot apply. "
+        + $"{Manual}#hung-command, {Help} hung-command";
+
     private const string Manual = "For the steps, see docs/guides/RECOVERY.md";
     private const string Help = "or run: raftsim help";
     private const string DeleteNothing = "Either may have the data that you need, so delete nothing.";

@@ -26,10 +26,12 @@ internal readonly record struct Skip(LogIndex Index, uint Checksum, TimeSpan? Wa
     /// <summary>Describes the call for an operator.</summary>
     public string Description => $"{(WakeAt is null ? "the command" : "the call of Wake")} at index {Index}";
 
-    public static Skip Of(in AppliedEntry entry, TimeSpan? wakeAt)
+    public static Skip Of(in AppliedEntry entry, TimeSpan? wakeAt) => Of(new(entry.Index, entry.Term), entry.Command, wakeAt);
+
+    public static Skip Of(LogPosition entry, CommandId command, TimeSpan? wakeAt)
     {
         string identity = FormattableString.Invariant(
-            $"{entry.Index.Value} {entry.Term.Value} {entry.Command.Incarnation} {entry.Command.Sequence} {wakeAt?.Ticks}");
+            $"{entry.Index.Value} {entry.Term.Value} {command.Incarnation} {command.Sequence} {wakeAt?.Ticks}");
         return new Skip(entry.Index, Crc32C.Compute(Encoding.UTF8.GetBytes(identity)), wakeAt);
     }
 

@@ -85,13 +85,23 @@ internal static class AutopilotHealthBody
         json.Bool("Voter", state.HasVotingRights);
         json.Text("StableSince", GoTime.Rounded(state.Health.StableSince));
 
-        // Nomad has no such object.
+        // Nomad has no such objects.
         if (state.Stats.Divergence is { IsDetected: true } divergence)
         {
             json.Name("Divergence");
             json.BeginObject();
             json.Text("Message", divergence.Text);
             json.Text("Remedy", DataRemedies.ForDivergence);
+            json.EndObject();
+        }
+
+        if (state is { Server.NodeStatus: NodeStatus.Alive, Stats.ApplyStall: { IsDetected: true } stall })
+        {
+            json.Name("ApplyStall");
+            json.BeginObject();
+            json.Number("Index", stall.Index.Value);
+            json.Text("Message", stall.Text);
+            json.Text("Remedy", DataRemedies.ForApplyStall);
             json.EndObject();
         }
 

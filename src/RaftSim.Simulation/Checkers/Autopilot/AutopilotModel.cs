@@ -47,6 +47,7 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
                 IsVoter = ReferenceRules.IsVoter(one),
                 IsAlive = one.Server.NodeStatus == NodeStatus.Alive,
                 IsHealthy = one.Health.Healthy,
+                CannotApply = one.Stats.ApplyStall.Index > LogIndex.Zero,
                 IsStable = isWarmingUp || now - one.Health.StableSince >= config.ServerStabilizationTime,
             });
     }

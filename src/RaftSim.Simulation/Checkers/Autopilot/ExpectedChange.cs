@@ -63,7 +63,7 @@ internal sealed record ExpectedChange(string Checker, string Reason)
 
     // Whether a zone without a healthy voter must get one, whichever version autopilot prefers.
     private static bool NeedsVoter(ModelMember[] zone) =>
-        Array.TrueForAll(zone, static one => one.IsPromotable || !one.IsHealthy);
+        Array.TrueForAll(zone, static one => one.IsPromotable || !(one.IsHealthy || one.IsHungVoter));
 
     private static string? PromotionReason(ModelCluster view, ModelMember candidate)
     {
@@ -79,13 +79,14 @@ internal sealed record ExpectedChange(string Checker, string Reason)
 
         // In an upgrade, each zone needs a newer voter besides its older one.
         ModelMember[] zone = view.ZoneOf(candidate);
-        bool hasVoter = Array.Exists(zone, one => one.IsHealthyVoter && (isOlder || !view.IsOlder(one)));
+        bool hasVoter = Array.Exists(zone, one => (one.IsHealthyVoter || one.IsHungVoter) && (isOlder || !view.IsOlder(one)));
         if (NeedsVoter(zone) || (isPreferred && !hasVoter))
         {
             return $"zone {candidate.Zone} has no healthy voter" + (view.Older.Length > 0 && !isOlder ? " of its version" : "");
         }
 
-        return view.LostZones > view.ExtraVoters && (!isOlder || isPreferred)
+        int hungZones = view.Zones.Count(static other => ModelCluster.IsLost(other) && other.Any(static one => one.IsHungVoter));
+        return view.LostZones - hungZones > view.ExtraVoters && (!isOlder || isPreferred)
             ? $"zone {view.Zones.First(ModelCluster.IsLost).Key} is lost and has no substitute"
             : null;
     }

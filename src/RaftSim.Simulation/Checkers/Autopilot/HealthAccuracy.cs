@@ -289,7 +289,7 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
         RecordReportsWithoutStalls(server);
         foreach (AutopilotServerState one in state.Servers)
         {
-            ServerStats stats = one.Stats with { Divergence = default, StalledFor = default, IsDiskStalled = false };
+            ServerStats stats = LogStatsOf(one.Stats);
             bool isAccurate = one.Server.Id == status.Self
                 ? stats.LastContact == Duration.Zero && stats.LastIndex <= log.LastIndex
                     && log.TermAt(stats.LastIndex) == stats.LastTerm
@@ -306,12 +306,14 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
         }
     }
 
+    private static ServerStats LogStatsOf(in ServerStats stats) => new(stats.LastContact, stats.LastTerm, stats.LastIndex);
+
     // A leader subtracts its own stalls from a reported last contact. The result is as recent as that report.
     private void RecordReportsWithoutStalls(int leader)
     {
         foreach ((Envelope reply, MonoTime at) in _received[leader])
         {
-            ServerStats stats = ((StatsReply)reply.Message.Body!).Stats with { Divergence = default, IsDiskStalled = false };
+            ServerStats stats = LogStatsOf(((StatsReply)reply.Message.Body!).Stats);
             Duration listened = (contacts.ViewOf(leader) with { Now = at }).ListenedSince(at + (stats.LastContact * -1));
             foreach (ServerAddress clone in (ReadOnlySpan<ServerAddress>)[default, reply.FromAddress])
             {

@@ -51,6 +51,7 @@ internal static class HealthRules
             && one.Server.NodeStatus == NodeStatus.Alive
             && stats.Divergence.Index == LogIndex.Zero
             && !stats.IsDiskStalled
+            && stats.ApplyStall.Index == LogIndex.Zero
             && stats.StalledFor == Duration.Zero
             && stats.LastContact >= Duration.Zero
             && stats.LastContact <= config.LastContactThreshold

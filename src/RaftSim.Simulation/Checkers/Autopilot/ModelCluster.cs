@@ -17,6 +17,9 @@ internal sealed record ModelMember(ServerId Id, string Version, string Zone, boo
 
     public bool IsHealthy { get; init; } = true;
 
+    /// <summary>Whether it has last reported that it applies no entries.</summary>
+    public bool CannotApply { get; init; }
+
     /// <summary>Whether its health has been stable for long enough to be promoted.</summary>
     public bool IsStable { get; init; } = true;
 
@@ -33,6 +36,9 @@ internal sealed record ModelMember(ServerId Id, string Version, string Zone, boo
     public bool IsDead => !IsAlive && !MayReturn;
 
     public bool IsHealthyVoter => IsVoter && IsHealthy;
+
+    /// <summary>Whether it is a voter that no standby needs to replace, although it is not healthy.</summary>
+    public bool IsHungVoter => IsVoter && IsAlive && CannotApply;
 
     public bool IsUnhealthyVoter => IsVoter && !IsHealthy;
 

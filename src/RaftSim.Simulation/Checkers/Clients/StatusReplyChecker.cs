@@ -21,9 +21,9 @@ internal sealed class StatusReplyChecker(SettingsHistory settings) : IReplyCheck
     /// <inheritdoc/>
     public void Raised(int server, in ServerEvent raised)
     {
-        // Events about a server's own checksums do not come from autopilot.
+        // Events about a server's own checksums and state machine do not come from autopilot.
         if (raised.Kind is ServerEventKind.Autopilot or ServerEventKind.HealthChanged
-            && raised.Code.Action != EventAction.CompareState)
+            && raised.Code.Action != EventAction.CompareState && raised.Code.Reason != ReasonCode.ApplyStalled)
         {
             _events[server].Add((raised.Term, raised.Subject));
         }

@@ -26,6 +26,25 @@ public sealed class ApplyStageTests
         await stage.Ended.DefaultTimeout();
     }
 
+    // The results of a batch arrive together, so they show neither progress within it nor the entry that hangs.
+    [Fact]
+    public async Task The_activity_is_the_entry_of_a_batch_that_is_being_applied()
+    {
+        using BusyMachine machine = new();
+        ApplyStage stage = StartWithState(machine);
+        AppliedEntry quick = new(new(2), new(1), default, default, default);
+        AppliedEntry[] batch = [quick, quick with { Index = new(3), Payload = new byte[1] }, quick with { Index = new(4) }];
+        stage.Submit(batch, new(4));
+        await machine.HasBegun.Task.DefaultTimeout();
+
+        ApplyActivity activity = stage.Activity;
+        machine.MayEnd.Set();
+        stage.Stop();
+        await stage.Ended.DefaultTimeout();
+
+        Assert.Equal((new ApplyActivity(new(3), IsLoading: false), default(ApplyActivity)), (activity, stage.Activity));
+    }
+
     [Fact]
     public async Task Commands_do_not_wait_for_a_slow_read()
     {

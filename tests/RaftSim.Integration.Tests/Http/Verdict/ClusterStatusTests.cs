@@ -20,6 +20,18 @@ public sealed class ClusterStatusTests
     public void With_a_leader_the_urgency_follows_the_failure_tolerance(string servers, string urgency, string text) =>
         AssertVerdict(FactsOf(servers), urgency, text);
 
+    [Fact]
+    public void A_server_that_cannot_apply_is_named_with_its_index()
+    {
+        ApplyStall stall = new(new(57), Duration.Seconds(16), ApplyStallCause.Apply);
+
+        AssertVerdict(
+            WithUnhealthy("s2", health => health with { ApplyStall = stall.Text }),
+            "Now",
+            "Degraded: 1 of 5 servers not healthy (1 cannot-apply) s2 cannot apply: Apply has not returned from the command at "
+                + $"index 57 for 16s {DataRemedies.ForApplyStall}");
+    }
+
     [Theory]
     [InlineData("VVV", 2, "Wait", "An election may be in progress")]
     [InlineData("VVV", 5, "Now", "If this lasts, start the stopped voters")]

@@ -28,6 +28,7 @@ public sealed partial class RecoveryTopicTests
         { "unusable-data", DataRemedies.ForUnusableData },
         { "save-from-copy", DataRemedies.SaveFromCopy },
         { "poison-command", DataRemedies.ForPendingSkip("SkipCommands=5-00000000") },
+        { "hung-command", DataRemedies.ForApplyStall },
         { "divergence", DataRemedies.ForDivergence },
     };
 

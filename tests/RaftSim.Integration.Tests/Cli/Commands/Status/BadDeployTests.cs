@@ -179,6 +179,28 @@ public sealed class BadDeployTests : IAsyncLifetime, IDisposable
         Assert.Equal(RaftRequestError.Refused, refusal.Error);
     }
 
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_command_that_hangs_on_all_servers_is_named(string engine)
+    {
+        using Gate apply = new();
+        await StartAsync(engine, _ => new StubStateMachine { OnApply = (_, _) => apply.Pass() }, static options =>
+        {
+            TestBed.KeepDeadServers(options);
+            options.RequestTimeout = Duration.Seconds(5);
+        });
+        Task<ServerReply> hanging = _cluster.Servers[0].RequestAsync(new ProposeRequest(new byte[1]));
+
+        JsonNode status = await WaitForServersAsync("s2", "cannot-apply", "s1 s2 s3");
+        apply.Open();
+
+        Assert.Equal("degraded", (string?)status["Verdict"]);
+        Assert.Matches(@"s3 cannot apply: Apply has not returned from the command at index \d+ for", $"{status["Reasons"]}");
+        Assert.Equal(DataRemedies.ForApplyStall, (string?)Assert.Single(status["Next"]!.AsArray()));
+        await hanging.DefaultTimeout();
+        await WaitForServersAsync("s2", "healthy", "s1 s2 s3");
+    }
+
     private async Task StartAsync(string engine, Func<string, IStateMachine> machine, Action<RaftServerOptions>? configure)
     {
         _cluster = await TestBed.StartAsync(3, Path.Combine(_directory.Path, "data"), null, machine, configure, engine);

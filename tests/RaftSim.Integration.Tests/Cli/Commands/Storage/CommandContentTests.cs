@@ -39,6 +39,8 @@ public sealed partial class CommandContentTests : IDisposable
             $"\n  {index} base64: {Convert.ToBase64String(poison.Payload.Span)}\n",
             await InspectAsync(call.Groups["directory"].Value, $"{index}..{index}", "--content"),
             StringComparison.Ordinal);
+        JsonNode shown = JsonNode.Parse(await InspectAsync(call.Groups["directory"].Value, $"{index}..{index}", "--json"))!;
+        Assert.EndsWith($"SkipCommands={shown["Entries"]![0]!["SkipCommands"]}", failure.Message, StringComparison.Ordinal);
     }
 
     [Theory]

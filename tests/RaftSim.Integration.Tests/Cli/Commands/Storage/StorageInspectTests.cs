@@ -78,20 +78,23 @@ public sealed class StorageInspectTests : IDisposable
 
         string[] lines = text[text.IndexOf("\nEntries\n", StringComparison.Ordinal)..]
             .Split('\n', StringSplitOptions.TrimEntries);
-        Assert.Equal("Index  Term  Kind           Bytes  What", lines[2]);
+        Assert.Equal("Index  Term  Kind           Bytes  SkipCommands  What", lines[2]);
         Assert.Equal("2      3     noop           0", lines[3]);
         Assert.Equal(
-            "3      3     command        50     initial autopilot settings: CleanupDeadServers=true LastContactThreshold=200ms "
-            + "MaxTrailingLogs=250 MinQuorum=0 ServerStabilizationTime=10s EnableRedundancyZones=false "
+            "3      3     command        50                   initial autopilot settings: CleanupDeadServers=true "
+            + "LastContactThreshold=200ms MaxTrailingLogs=250 MinQuorum=0 ServerStabilizationTime=10s "
+            + "EnableRedundancyZones=false "
             + "DisableUpgradeMigration=false EnableCustomUpgrades=false; by server-1 at 1970-01-01T00:00:01.000Z",
             lines[4]);
         Assert.StartsWith(
-            "4      3     command        53     autopilot settings if ModifyIndex is 3: CleanupDeadServers=true ",
+            "4      3     command        53                   autopilot settings if ModifyIndex is 3: CleanupDeadServers=true ",
             lines[5], StringComparison.Ordinal);
         Assert.Equal(
-            "5      3     configuration  135    10.0.0.1:1 voter, 10.0.0.2:1 voter, 10.0.0.3:1 non-voter", lines[6]);
-        Assert.Equal(
-            "6      3     command        20035  user command of 20000 bytes; by server-1 at 1970-01-01T00:00:03.000Z",
+            "5      3     configuration  135                  10.0.0.1:1 voter, 10.0.0.2:1 voter, 10.0.0.3:1 non-voter",
+            lines[6]);
+        Assert.Matches(
+            "^6      3     command        20035  6-[0-9a-f]{8}    user command of 20000 bytes; by server-1 at "
+            + @"1970-01-01T00:00:03\.000Z$",
             lines[7]);
         Assert.Equal([""], lines[8..]);
     }
