@@ -38,7 +38,8 @@ internal sealed class AccessCache(IOperator server, TimeProvider time, ILogger? 
         // The server publishes this index before it replies to the client that wrote the ACL records, so most requests need no
         // round trip through the server's event loop.
         AclRecordCache<AccessState> cached = _latest;
-        if (isStale && server is ServerHost { Status: { IsStarted: true } status } && cached.Includes(status.AclRecordsIndex))
+        if (isStale && server is ServerHost { Status: { IsStarted: true, IsReplaying: false } status }
+            && cached.Includes(status.AclRecordsIndex))
         {
             return null;
         }

@@ -15,7 +15,8 @@ internal static class ErrorText
         string text = error.Kind switch
         {
             ServerErrorKind.NoLeader when error.Reason == ReasonCode.Silent => $"the query timed out: {error.Text}",
-            ServerErrorKind.NoLeader when error.Reason is ReasonCode.NotInitialized or ReasonCode.Removed => error.Text,
+            ServerErrorKind.NoLeader when error.Reason is ReasonCode.NotInitialized or ReasonCode.Removed
+                or ReasonCode.Unavailable => error.Text,
             ServerErrorKind.NoLeader or ServerErrorKind.NotLeader => ErrorPrefix.NoLeader,
             ServerErrorKind.NotReady => "Not ready to serve consistent reads",
 

@@ -221,6 +221,7 @@ public sealed partial class ServerHost
             || last.ConfigurationIndex != now.ConfigurationIndex
             || last.IsStarted != _node.IsStarted
             || last.HasApplyBacklog != raft.HasApplyBacklog
+            || last.IsReplaying != _node.IsReplaying
             || !ReferenceEquals(last.SnapshotFailure, _node.SnapshotFailure)
             || !ReferenceEquals(last.OutsideError, _node.OutsideError)
             || last.HasPendingSnapshot != _node.HasPendingSnapshot)
@@ -242,6 +243,7 @@ public sealed partial class ServerHost
                 Applied = now.Applied,
                 AclRecordsIndex = _node.State.RecordsIndex,
                 HasApplyBacklog = raft.HasApplyBacklog,
+                IsReplaying = _node.IsReplaying,
                 Divergence = _node.Divergence,
                 SnapshotFailure = _node.SnapshotFailure,
                 OutsideError = _node.OutsideError,

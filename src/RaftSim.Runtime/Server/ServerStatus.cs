@@ -53,6 +53,9 @@ public sealed record ServerStatus
     /// <summary>Whether it defers committed entries, including ACL changes, for example behind a slow state machine.</summary>
     internal bool HasApplyBacklog { get; init; }
 
+    /// <summary>Whether it refuses stale reads, because it has not applied its stored log yet.</summary>
+    internal bool IsReplaying { get; init; }
+
     /// <summary>Whether its state has diverged from that of the other servers.</summary>
     internal Divergence Divergence { get; init; }
 

@@ -25,6 +25,9 @@ internal sealed class ReplyValidity : IBuiltInChecker
     private readonly GracefulShutdown _shutdown;
     private readonly WaitReplyChecker _waits;
 
+    // The end of each server's log after the first step in which it runs.
+    private readonly PerServer<LogIndex?> _firstLogEnds = new(_ => null);
+
     // The replies of leaders that the server receives in the current step.
     private readonly List<ServerReply> _received = [];
 
@@ -123,6 +126,7 @@ internal sealed class ReplyValidity : IBuiltInChecker
             throw _violation;
         }
 
+        _firstLogEnds[server.Number] ??= server.Node?.Raft?.Status.LastIndex;
         _shutdown.AfterStep(server);
     }
 
@@ -162,6 +166,7 @@ internal sealed class ReplyValidity : IBuiltInChecker
     public void Stopped(int server)
     {
         _contacts[server] = new LastContactTracker();
+        _firstLogEnds[server] = null;
         _forwarded[server].Clear();
         _received.Clear();
         _violation = null;
@@ -274,6 +279,7 @@ internal sealed class ReplyValidity : IBuiltInChecker
         {
             ServerErrorKind.Refused when error.Reason == ReasonCode.Unavailable => MustWithhold(call),
             ServerErrorKind.OutcomeUnknown when call.Kind.IsWrite && MustWithhold(call) => true,
+            ServerErrorKind.NoLeader when error.Reason == ReasonCode.Unavailable => IsReplaying(call),
             ServerErrorKind.NoLeader => call.IsExpired,
             ServerErrorKind.NotReady => call.IsExpired && now.Role == RaftRole.Leader,
             ServerErrorKind.NotLeader => call.ForwardedIn is { } term && (now.Role != RaftRole.Leader || now.Term != term),
@@ -294,6 +300,11 @@ internal sealed class ReplyValidity : IBuiltInChecker
             _ => false,
         };
     }
+
+    private bool IsReplaying(TrackedCall call) =>
+        call.Request is QueryRequest { Stale: true } or GetAutopilotConfigRequest { Stale: true }
+            or GetRecordsRequest { Stale: true }
+        && call.Status.HandedOut < (_firstLogEnds[call.Server.Number] ?? call.Status.LastIndex);
 
     private bool MayMachineRefuse(ServerRequest request) => request switch
     {

@@ -45,6 +45,24 @@ public sealed class FollowerAccessTests
         }));
     }
 
+    // The web UI asks for its own token first, which must work for a token of the settings.
+    [Fact]
+    public async Task A_server_that_replays_its_log_lists_no_tokens_but_returns_the_clients_own()
+    {
+        await using LocalCluster cluster = await StartAsync(Engines.Builtin);
+        (LocalServer leader, _) = await cluster.StabilizeAsync();
+        ErrorReply replaying = new(ServerErrorKind.NoLeader, "Not ready to serve: s1") { Reason = ReasonCode.Unavailable };
+        await using GuardedApi api = await OfAsync(
+            new WatchedServer(leader, (request, reply) => request is GetRecordsRequest { Stale: true } ? replaying : reply));
+
+        Reply list = await api.GetAsync("tokens?stale");
+
+        Assert.Equal((500, replaying.Text), (list.Status, list.Text));
+        Assert.Equal(200, (await api.GetAsync("token/self?stale")).Status);
+        await api.PutPolicyAsync("ops");
+        Assert.NotEmpty((await api.NewTokenAsync()).Secret);
+    }
+
     [Fact]
     public async Task A_follower_that_lags_asks_its_leader()
     {
