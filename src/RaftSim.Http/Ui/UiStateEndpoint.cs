@@ -18,6 +18,9 @@ internal sealed class UiStateEndpoint(ApiPipeline api, ClusterPoller poller, Can
 {
     private const string EventStream = "text/event-stream";
 
+    // Tells the page that only the check of its token has failed, so that a token from the server's settings would help.
+    private const string UncheckedHeader = "X-RaftSim-Token-Unchecked";
+
     /// <summary>Handles a request.</summary>
     public Task StateAsync(HttpContext context) => api.ServeAsync(context, async request =>
     {
@@ -28,6 +31,11 @@ internal sealed class UiStateEndpoint(ApiPipeline api, ClusterPoller poller, Can
 
         if (request.Denial is { } denial)
         {
+            if (denial.Status != StatusCodes.Status403Forbidden && AccessControl.OutsideErrorOf(request.Server) is null)
+            {
+                context.Response.Headers[UncheckedHeader] = "true";
+            }
+
             return denial;
         }
 

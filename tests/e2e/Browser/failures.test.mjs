@@ -30,6 +30,30 @@ test("A page that hears nothing of its cluster says so", t => withCluster(2, asy
     }
   });
 
+  await t.test("Without a quorum no change is offered, and the errors of that time end with it", () =>
+    withPage(`${s1.url}/ui/`, Looks.light, async page => {
+      const Buttons = ["save", "variable-save", "variable-new", "join-button"];
+      const areDisabled = value => page.waitForFunction(
+        ([ids, wanted]) => ids.every(id => document.getElementById(id).ariaDisabled === wanted), [Buttons, String(value)]);
+      await page.fill("#MaxTrailingLogs", "300");
+      await page.click("#variable-new");
+      await page.fill("#path", "a");
+      await page.getByLabel("Key", { exact: true }).fill("k");
+      await page.route("**/*?cas=*", route => route.fulfill({ status: 500, body: "No cluster leader" }));
+      for (const [id, result] of [["save", "settings-result"], ["variable-save", "variable-result"]]) {
+        await page.click(`#${id}`);
+        await says(page, result, "No cluster leader");
+      }
+      await s2.stop();
+      await areDisabled(true);
+      for (const id of ["settings-notice", "variables-obstacle", "join-rights"]) await says(page, id, "there is no leader");
+      await shot(page, "no-quorum");
+      await s2.start();
+      await areDisabled(false);
+      assert.doesNotMatch(await page.innerText("#settings") + await page.innerText("#variable"), /No cluster leader/);
+      assert.equal(await page.inputValue("#MaxTrailingLogs"), "300");
+    }, /status of 500/));
+
   await t.test("Without a connection, health is unknown", () => withPage(`${s1.url}/ui/`, Looks.light, async page => {
     await until(async () => (await states(page)).map(state => state.split(" ")[0]).join() === "healthy,healthy");
     await page.fill("#MaxTrailingLogs", "300");

@@ -48,6 +48,11 @@ test("The page of a killed server works, and can restart it", () => withLab(url 
   await button("Start s1").click();
   await button("Cut off s1").click();
   await button("Reconnect s1").click();
+  await button("Pause s1").focus();
+  assert.ok((await fetch(`${url}lab`, { method: "POST", body: JSON.stringify({ Action: "cut-off", Server: "s1" }) })).ok);
+  await button("Reconnect s1").waitFor();
+  assert.equal(await page.evaluate(() => document.activeElement.id), "servers", "no other action gets the focus");
+  await button("Reconnect s1").click();
   await button("Pause s1").waitFor();
 
   await button("Add a server").click();

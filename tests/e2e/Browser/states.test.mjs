@@ -10,6 +10,7 @@ test("Servers that wait for init say so, and the page follows their start", () =
   withPage(`${s1.url}/ui/`, Looks.light, async page => {
     await says(page, "advice", "storage init");
     assert.equal(await page.textContent("#act"), "No cluster");
+    assert.ok(await page.isEnabled("#join-button"), "a server without a cluster can join one");
     await shot(page, "waits-for-init");
     assert.equal((await raftsim("storage", "init", "--data-dir", s1.data)).code, 0);
     await says(page, "headline", "Healthy: 2 servers, 2 voters");

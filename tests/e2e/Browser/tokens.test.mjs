@@ -14,7 +14,7 @@ const Writer = "operator { policy = \"write\" }\n"
 const contentOf = page => page.evaluate(() =>
   [document.body.textContent, ...[...document.querySelectorAll("input, textarea")].map(field => field.value)].join());
 
-test("The token can be changed", t => withCluster(2, async ([s1, s2]) => {
+test("The token can be changed", t => withCluster(2, async ([s1, s2], addServer) => {
   let admin = "";
   const put = async (path, body) => {
     const reply = await fetch(`${s1.url}/v1/${path}`,
@@ -33,8 +33,8 @@ test("The token can be changed", t => withCluster(2, async ([s1, s2]) => {
     assert.equal(await page.evaluate(() => document.activeElement.id), "token");
     await enterToken(page, secret);
   };
-  const edit = async page => {
-    await enter(page, team);
+  const edit = async (page, secret = team) => {
+    await enter(page, secret);
     await page.getByRole("button", { name: /^db/ }).click();
     await page.getByLabel("Value", { exact: true }).fill("hunter22");
     await page.fill("#MaxTrailingLogs", "777");
@@ -68,6 +68,51 @@ test("The token can be changed", t => withCluster(2, async ([s1, s2]) => {
     await setPolicy("team", Reader);
     await says(page, "variable-rights", "may not read");
     await until(() => isClean(page));
+    await says(page, "variable-result", "Your changes were discarded");
+    await says(page, "settings-result", "Your changes were discarded");
+    await setPolicy("team", Writer);
+  });
+
+  await part("Unsaved changes wait for the next token when the last one stops working", async page => {
+    const brief = await put("acl/token", { Type: "client", Policies: ["team"] });
+    await edit(page, brief.SecretID);
+    await fetch(`${s1.url}/v1/acl/token/${brief.AccessorID}`, { method: "DELETE", headers: { "X-Nomad-Token": admin } });
+    await says(page, "entry-cause", "Your changes to db and the settings are not saved.");
+    assert.equal(await page.isVisible("#all"), false);
+    await shot(page, "token-revoked-during-edit");
+    for (const [secret, id, text] of [["mistyped", "token-error", "not valid"], [team, "variable-facts", "Changed at"]]) {
+      await page.fill("#token", secret);
+      await page.keyboard.press("Enter");
+      await says(page, id, text);
+    }
+    assert.equal(await page.inputValue("#MaxTrailingLogs"), "777");
+    await page.click("#variable-save");
+    await says(page, "variable-result", "Saved.");
+    const saved = await fetch(`${s1.url}/v1/var/db`, { headers: { "X-Nomad-Token": admin } });
+    assert.deepEqual((await saved.json()).Items, { a: "hunter22" });
+  });
+
+  await part("A server that fails for another reason asks for no token", async page => {
+    await page.route("**/ui/state", route => route.fulfill({ status: 500, body: "No cluster leader" }));
+    await page.reload();
+    await says(page, "outage", "The server replies: No cluster leader");
+    assert.equal(await page.isVisible("#entry"), false);
+  });
+
+  await part("Nor does a removed server", async page => {
+    const s3 = await addServer(), headers = { "X-Nomad-Token": admin };
+    const peer = `${s1.url}/v1/operator/raft/peer?address=${s3.address}`;
+    await until(async () => (await fetch(`${s3.url}/ui/state`)).ok && (await fetch(peer, { method: "DELETE", headers })).ok);
+    await s3.stop();
+    await s3.start();
+    await until(async () => /^500.*removed/.test(
+      await fetch(`${s3.url}/ui/state`).then(async reply => reply.status + await reply.text())));
+    await page.goto(`${s3.url}/ui/`);
+    await says(page, "outage", "removed");
+    assert.equal(await page.isVisible("#entry"), false);
+    await page.getByRole("button", { name: "Enter token" }).waitFor();
+    await shot(page, "token-removed-server");
+    await s3.stop();
   });
 
   await part("Without a quorum, a restarted server takes a token of its ACL file", async page => {

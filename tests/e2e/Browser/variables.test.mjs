@@ -142,6 +142,53 @@ test("Variables are shown and edited", t => withCluster(1, async ([server]) => {
     assert.equal(await page.isDisabled("#variable-delete"), true);
   });
 
+  await part("The caret stays in its item while others come and go", Looks.light, "db/", async page => {
+    await put(server, "db/main", { host: "h", port: "80" });
+    await choose(page, "db/main");
+    await field(page, "Value", 1).selectText();
+    await put(server, "db/main", { admin: "a", host: "h", port: "81" });
+    await shows(page, "a", "h", "81");
+    await page.keyboard.type("90");
+    await page.click("#variable-save");
+    await says(page, "variable-result", "Saved.");
+    assert.deepEqual(await itemsOf(server, "db/main"), { admin: "a", host: "h", port: "90" });
+
+    await page.click("#item-add");
+    await put(server, "db/main", { host: "h", port: "90", x: "1", y: "2" });
+    await shows(page, "h", "90", "1", "2", "");
+    await type(page, "user\tme");
+    await page.click("#variable-save");
+    await says(page, "variable-result", "Saved.");
+    assert.deepEqual(await itemsOf(server, "db/main"), { host: "h", port: "90", x: "1", y: "2", user: "me" });
+
+    await field(page, "Value").focus();
+    await put(server, "db/main", { port: "90" });
+    await shows(page, "90");
+    await page.keyboard.type("zz");
+    await shows(page, "90");
+  });
+
+  await t.test("Without a leader, a variable that the server lacks is not called deleted", () =>
+    withPage(`${server.url}/ui/`, Looks.light, async page => {
+      await page.addInitScript(() => Object.defineProperty(document, "hidden", { value: true }));
+      await page.route("**/ui/state", async route => {
+        const state = await (await route.fetch()).json();
+        await route.fulfill({ json: { ...state, Now: { ...state.Now, Leader: "" } } });
+      });
+      await page.reload();
+      await page.fill("#prefix", "db/");
+      await lists(page, "db/main");
+      await page.route("**/v1/var/db/main?stale", route => route.fulfill({ status: 404 }));
+      await choose(page, "db/main");
+      await says(page, "variable-facts", "It cannot be read now.");
+      await page.fill("#prefix", "none/");
+      await says(page, "no-paths", "No variables");
+      await page.route("**/v1/vars?*", route => route.fulfill({ status: 500, body: "the log is not applied yet" }));
+      await page.fill("#prefix", "db/");
+      await says(page, "variables-error", "Cannot read the variables: the log is not applied yet");
+      assert.doesNotMatch(await page.innerText("#variables"), /deleted|No variables/);
+    }, /status of (404|500)/));
+
   await t.test("A server without variables has no such section", () => withPage("about:blank", Looks.light, async page => {
     await page.addInitScript(() => Object.defineProperty(document, "hidden", { value: true }));
     await page.route("**/ui/state", async route => {

@@ -1,6 +1,6 @@
 // What an action costs the cluster, shown before it is done. Pure functions. The verdict has the costs of a change of membership.
 
-import { count, millisecondsOf, obstacleText, shortListText } from "./words.js";
+import { count, millisecondsOf, obstacleText, shortListText, whyNoChange } from "./words.js";
 
 // The default of LastContactThreshold.
 const UsualContact = 200;
@@ -35,10 +35,13 @@ export const costOfTransfer = (now, chosen) => about(now, chosen, server => {
   return { costs };
 });
 
+/** Why no server can be joined; empty if one can. A server without a cluster needs no leader, because it joins the other one. */
+export const whyNoJoin = now => now.Servers.length === 0 ? obstacleText(now) : whyNoChange(now);
+
 export function costOfJoin(now, address) {
-  const member = now.Servers.find(server => server.Address === address);
-  if (now.Obstacle) {
-    return { obstacle: obstacleText(now) };
+  const member = now.Servers.find(server => server.Address === address), obstacle = whyNoJoin(now);
+  if (obstacle) {
+    return { obstacle };
   }
   return { costs: member ? [`${member.Name} is a member at this address already: no voter is added.`] : now.Verdict.JoinCosts };
 }

@@ -23,6 +23,28 @@ export function say(element, text) {
   }
 }
 
+/** Sets the text of a field. If all of it was selected, all of the new text is, so that typing still replaces it. */
+export function setText(input, text) {
+  if (input.value !== text) {
+    const isSelected = input === document.activeElement && input.selectionEnd - input.selectionStart === input.value.length;
+    input.value = text;
+    if (isSelected) {
+      input.select();
+    }
+  }
+}
+
+/** Shows how an action went. The error of a request that the cluster could not serve is `isTransient`. */
+export function report(element, text, isError = false, isTransient = false) {
+  say(element, text);
+  element.classList.toggle("error", isError);
+  element.classList.toggle("transient", isTransient);
+}
+
+export function clearTransientErrors() {
+  document.querySelectorAll(".transient").forEach(element => say(element, ""));
+}
+
 export function show(element, isShown) {
   element.hidden = !isShown;
 }

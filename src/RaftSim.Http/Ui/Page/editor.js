@@ -1,13 +1,14 @@
 // The open variable. It follows the cluster until the user edits it. A write succeeds only if the variable is as the user saw it.
 
-import { blame, byId, enable, make, say, show } from "./dom.js";
+import { blame, byId, enable, make, report, say, show } from "./dom.js";
 import { addItem, allowItems, loadItems, pairsOf, readItems, shownText } from "./items.js";
 import { confirm, showQuestion } from "./question.js";
 import { change } from "./store.js";
-import { clockText, lacksText, listText, obstacleText, whyNoPath } from "./words.js";
+import { clockText, lacksText, listText, whyNoChange, whyNoPath } from "./words.js";
 
 // `path` is empty for a variable that is not saved yet. The fields began as `base`, and the cluster has `current`; both are null
-// for a variable that does not exist. `rights` is null until the variable has been read.
+// for a variable that does not exist. `rights` is null until the variable has been read with the present token.
+// `isUnknown`: the last attempt to read it has failed.
 let open = null;
 let isSaving = false;
 let isReachable = true;
@@ -16,11 +17,14 @@ let changed = null;
 const isSame = (items, other) => JSON.stringify(pairsOf(items)) === JSON.stringify(pairsOf(other));
 const isTyped = items => readItems().items !== undefined && isSame(readItems().items, items);
 const isEdited = () => open !== null && !isTyped(open.base?.Items);
-const isInConflict = () => isEdited() && open.current?.ModifyIndex !== open.base?.ModifyIndex;
+const isInConflict = () => isEdited() && open.rights !== null && open.current?.ModifyIndex !== open.base?.ModifyIndex;
 const typedPath = () => open.path || byId("path").value.trim();
 
 /** The path of the open variable and its last known state; null if no saved variable is open. */
 export const opened = () => open?.path ? { path: open.path, known: open.current } : null;
+
+/** How a sentence refers to the variable that has unsaved changes; empty if there is none. */
+export const unsavedVariable = () => isEdited() ? typedPath() || "the new variable" : "";
 
 /** Sets the function that reads the variables again. */
 export const onChange = refresh => changed = refresh;
@@ -47,7 +51,7 @@ function leave(next, ...otherCosts) {
     changed();
   };
   if (isEdited()) {
-    const costs = [`The changes to ${typedPath() || "the new variable"} are not saved.`, ...otherCosts];
+    const costs = [`The changes to ${unsavedVariable()} are not saved.`, ...otherCosts];
     confirm(() => ({ title: "Discard your changes?", costs }), "Discard", () => {
       byId("question").close();
       proceed();
@@ -69,12 +73,15 @@ function close() {
   byId("prefix").focus();
 }
 
-/** Closes the variable without asking. */
-export function discardVariable() {
-  if (open !== null) {
+/** Closes the variable. One with unsaved changes is only hidden, until it has been read with the next token. */
+export function suspendVariable() {
+  if (!isEdited()) {
     clear();
-    changed();
+  } else if (open.path) {
+    open.rights = null;
   }
+  tell("");
+  update();
 }
 
 /** Closes the variable and calls `next`, which reloads the page. Asks first if that would discard what the user has typed. */
@@ -101,17 +108,18 @@ export function takeVariable(variable, rights) {
     return;
   }
   const isChanged = variable?.ModifyIndex !== open.base?.ModifyIndex || !isSame(variable?.Items, open.base?.Items);
-  Object.assign(open, { current: variable, rights });
+  Object.assign(open, { current: variable, rights, isUnknown: false });
 
   // What was typed has the secrets, too, so it goes with the permission to read them.
   if (!rights.MayRead || (isChanged && !isEdited())) {
-    loadItems(variable?.Items);
-    open.base = variable;
-
-    // A token that may only write has nothing but this message.
+    // Otherwise the last message stays, because a token that may only write has nothing else.
     if (rights.MayRead) {
       tell("");
+    } else if (isEdited()) {
+      tell("Your changes were discarded, because this token may not read the variable.", true);
     }
+    loadItems(variable?.Items, rights.MayRead);
+    open.base = variable;
   } else if (variable?.Items && (isTyped(variable.Items) || (open.base && isSame(variable.Items, open.base.Items)))) {
     // Nothing would be lost: only the lock has changed, or the cluster has what was typed.
     open.base = variable;
@@ -119,7 +127,16 @@ export function takeVariable(variable, rights) {
   update();
 }
 
-function factsText({ path, current, rights }) {
+/** Takes the news that the server cannot say how the variable is now. */
+export function takeUnknown() {
+  open.isUnknown = true;
+  update();
+}
+
+function factsText({ path, current, rights, isUnknown }) {
+  if (isUnknown) {
+    return "It cannot be read now.";
+  }
   if (!path || !rights) {
     return path ? "Reading…" : "";
   }
@@ -143,7 +160,8 @@ function update() {
     return;
   }
   const { path, current, rights } = open, lock = current?.Lock, canSend = isReachable && !isSaving;
-  const hasFields = !path || isEdited() || current?.Items !== undefined, mayWrite = hasFields && rights.MayWrite;
+  const hasFields = rights !== null && (!path || isEdited() || current?.Items !== undefined);
+  const mayWrite = hasFields && rights.MayWrite;
   say(byId("variable-title"), path || "New variable");
   say(byId("variable-facts"), factsText(open));
   say(byId("variable-rights"), rightsText(open));
@@ -153,7 +171,7 @@ function update() {
   allowItems(mayWrite);
   offer("variable-save", mayWrite, canSend && (!path || (isEdited() && !lock)));
   offer("variable-undo", path !== "" && (mayWrite || isEdited()), !isSaving && isEdited());
-  offer("variable-delete", path !== "" && current !== null && rights.MayDestroy, canSend && !lock);
+  offer("variable-delete", path !== "" && current !== null && rights?.MayDestroy, canSend && !lock);
   offer("overwrite", mayWrite, canSend && !lock);
   showConflict(current);
   showQuestion();
@@ -178,10 +196,7 @@ function showConflict(current) {
   }
 }
 
-function tell(text, isError = false) {
-  say(byId("variable-result"), text);
-  byId("variable-result").classList.toggle("error", isError);
-}
+const tell = (...result) => report(byId("variable-result"), ...result);
 
 // Writes the fields if the cluster still has `expected`.
 async function save(expected) {
@@ -211,7 +226,7 @@ const Refusals = { locked: "the variable is locked", changed: "the variable was 
 
 function conclude(path, { refusal, variable = open.current, error }) {
   if (error) {
-    tell(error.message, true);
+    tell(error.message, true, error.isTransient);
   } else if (refusal) {
     open.current = variable;
     tell(`Not saved: ${refusal === "changed" && !open.path ? "this path is in use" : Refusals[refusal]}.`, true);
@@ -223,11 +238,8 @@ function conclude(path, { refusal, variable = open.current, error }) {
 
 function costOfDeletion(now, variable) {
   const { current } = variable;
-  if (now.IsBlind) {
-    return { obstacle: obstacleText(now) };
-  }
   if (!now.Leader) {
-    return { obstacle: "Nothing can be deleted while there is no leader." };
+    return { obstacle: whyNoChange(now) };
   }
   if (!current || current.Lock) {
     return { obstacle: current ? "It has been locked." : "It has been deleted." };

@@ -1,8 +1,11 @@
 // Lets the user enter, change and forget a token, and says why the server has refused the last one.
 
 import { blame, byId, say, show } from "./dom.js";
-import { closeVariable, discardVariable } from "./editor.js";
+import { closeVariable, unsavedVariable } from "./editor.js";
 import { ask, setToken, token, untilServed } from "./feed.js";
+import { hasUnsavedSettings } from "./settings.js";
+import { suspendVariables } from "./variables.js";
+import { listText } from "./words.js";
 
 // Until the server says otherwise, it may need a token.
 let hasTokens = true;
@@ -11,7 +14,11 @@ let hasTokens = true;
 let isNeeded = false;
 let isWanted = false;
 
+// Goes on with the next token without a reload. Null unless the server has refused a token while there were unsaved changes.
+let resume = null;
+
 function update() {
+  show(byId("token-reload"), resume === null);
   show(byId("entry"), isNeeded || isWanted);
   say(byId("entry-title"), isNeeded ? "A token is needed" : "Use a token");
   show(byId("entry-cancel"), !isNeeded);
@@ -20,21 +27,27 @@ function update() {
   show(byId("forget"), token() !== "");
 }
 
-/** Takes the news that the server shows the cluster, and whether it has tokens at all. */
-export function acceptToken(needsToken) {
+function withdrawNeed() {
   if (isNeeded) {
     isWanted = byId("token").value !== "";
     say(byId("entry-cause"), "");
     blame(byId("token"), "");
   }
-  hasTokens = needsToken;
   isNeeded = false;
   update();
 }
 
-/** Shows the form while the server fails to check the token. The page goes on asking, because a leader may come. */
-export function askForLocalToken() {
-  if (hasTokens && !isNeeded) {
+/** Takes the news that the server shows the cluster, and whether it has tokens at all. */
+export function acceptToken(needsToken) {
+  hasTokens = needsToken;
+  withdrawNeed();
+}
+
+/** Shows the form only while the server fails to check the token. The page goes on asking, because a leader may come. */
+export function offerLocalToken(isUnchecked) {
+  if (!isUnchecked) {
+    withdrawNeed();
+  } else if (!isNeeded) {
     isNeeded = true;
     say(byId("entry-cause"), "A server that has had no leader since its start cannot check the cluster's tokens. "
       + "It accepts a management token from its own settings, such as --acl-file.");
@@ -52,20 +65,33 @@ async function whyRefused(refusal) {
   return reply.ok && refusal === "Permission denied" ? "This token lacks the permission operator:read." : refusal;
 }
 
-/** Shows only the form for a token. */
+/** Shows only the form for a token. Ends when the page should go on with a new one. */
 export async function askForToken(refusal) {
   byId("question").close();
-  discardVariable();
+  suspendVariables();
   ["all", "parts", "outage"].forEach(id => show(byId(id), false));
   document.title = "A token is needed – RaftSim";
   byId("icon").href = "old.svg";
   say(byId("link"), "no access");
   byId("link").className = "link closed";
-  say(byId("entry-cause"), "");
   blame(byId("token"), token() ? await whyRefused(refusal) : "");
-  isNeeded = true;
+  const unsaved = listText([unsavedVariable(), hasUnsavedSettings() && "the settings"].filter(Boolean));
+  const { promise: resumed, resolve } = Promise.withResolvers();
+  say(byId("entry-cause"),
+    unsaved && `Your changes to ${unsaved} are not saved. Enter a token with the same permissions to go on with them.`);
+  [resume, isNeeded] = [unsaved ? resolve : null, true];
   update();
   byId("token").focus();
+  await resumed;
+}
+
+function resumeWith(secret) {
+  setToken(secret);
+  byId("token").value = "";
+  resume();
+  [resume, isNeeded, isWanted] = [null, false, false];
+  say(byId("entry-cause"), "");
+  update();
 }
 
 // A new page has nothing that was read or typed with the previous token. Without its server, the browser would show an error.
@@ -83,7 +109,7 @@ byId("entry-form").addEventListener("submit", event => {
   const secret = byId("token").value.trim();
   const isSecret = /^[\x21-\x7e]+$/.test(secret);
   if (blame(byId("token"), isSecret ? "" : "Enter a token's secret: letters, digits and symbols, without spaces")) {
-    use(secret);
+    (resume ? resumeWith : use)(secret);
   }
 });
 

@@ -42,25 +42,27 @@ export async function ask(method, path, body, signal = AbortSignal.timeout(metho
   }
 }
 
+/** Whether a request has failed because of the server or the cluster, and not because of what it asked for. */
+export const isUnavailable = ({ status }) => status === 0 || status >= 500;
+
 /** Waits until the server, and not only its proxy, responds to a request for this page. */
 export async function untilServed() {
-  const isServed = ({ status }) => status > 0 && status < 500;
-  while (!isServed(await ask("GET", "./"))) {
+  while (isUnavailable(await ask("GET", "./"))) {
     await new Promise(resolve => setTimeout(resolve, PauseMin));
   }
 }
 
 /**
- * Calls `take` with each message, and `lost` when the connection is lost, with the text and status of an error; then connects
- * again. Ends when the server refuses, with its text. A page in the background only asks now and then: a browser has six
- * connections to a server for all of its tabs.
+ * Calls `take` with each message, and `lost` when the connection is lost, with the text of an error and whether the server has
+ * failed to check the token; then connects again. Ends when the server refuses, with its text. A page in the background only asks
+ * now and then: a browser has six connections to a server for all of its tabs.
  */
 export async function follow(take, lost) {
   for (let pause = PauseMin; ;) {
     const isHidden = document.hidden, turned = new AbortController();
     const turn = new Promise(resolve =>
       document.addEventListener("visibilitychange", resolve, { once: true, signal: turned.signal }));
-    const { refusal, isLost, reason, status } = await read(isHidden, turn, message => {
+    const { refusal, isLost, reason, isUnchecked } = await read(isHidden, turn, message => {
       pause = PauseMin;
       take(message);
     });
@@ -70,7 +72,7 @@ export async function follow(take, lost) {
     }
     if (document.hidden === isHidden) {
       if (isLost) {
-        lost(reason, status);
+        lost(reason, isUnchecked);
       }
       await Promise.race([turn, new Promise(resolve => setTimeout(resolve, isLost ? pause : HiddenPause))]);
       pause = Math.min(pause * 2, PauseMax);
@@ -91,7 +93,7 @@ async function read(isOnce, turn, take) {
       return { refusal: await reply.text() };
     }
     if (reply.status === 500 || reply.status === 429) {
-      return { isLost: true, reason: await reply.text(), status: reply.status };
+      return { isLost: true, reason: await reply.text(), isUnchecked: reply.headers.has("X-RaftSim-Token-Unchecked") };
     }
     if (reply.ok && isOnce) {
       take(await reply.json());

@@ -1,15 +1,16 @@
 // The fields for the keys and values of a variable. Every character is kept, even one that a field cannot hold.
 
-import { blame, byId, make, say, show } from "./dom.js";
+import { arrange, blame, byId, make, say, setText, show } from "./dom.js";
 
 // A field would drop, replace or hide these. A text with one of them is shown as a JSON string.
 const Hidden = /[^\P{Cc}\n\t]|[\u200b\u2028-\u202e\u2066-\u2069\ufeff]/gu;
 const LinesMax = 12;
 
-const rows = [];
+let rows = [];
 let made = 0;
 
 const isOdd = (text, isKey) => text.search(Hidden) >= 0 || (isKey && /^$|[\n\t]/.test(text));
+const isEmpty = row => row.key.input.value === "" && row.value.input.value === "";
 const quoted = text => JSON.stringify(text).replace(Hidden, char => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
 /** A key or value as its field shows it. */
@@ -38,10 +39,7 @@ function fit(input) {
 
 function fill(field, text, isQuoted) {
   field.isQuoted = isQuoted;
-  const shown = isQuoted ? quoted(text) : text;
-  if (field.input.value !== shown) {
-    field.input.value = shown;
-  }
+  setText(field.input, isQuoted ? quoted(text) : text);
   say(field.help, isQuoted ? "A JSON string, so that every character is kept." : "");
   fit(field.input);
 }
@@ -63,15 +61,18 @@ export function addItem() {
   return row;
 }
 
-/** Shows these items. Fields that exist are used again, so that the focus stays. */
-export function loadItems(items) {
-  const pairs = pairsOf(items);
-  rows.splice(pairs.length).forEach(row => row.element.remove());
-  pairs.forEach(([key, value], i) => {
-    const row = rows[i] ?? addItem();
+/** Shows these items. A key keeps its fields, so that the caret stays in its item, or in an empty one with `keepsEmpty`. */
+export function loadItems(items, keepsEmpty = false) {
+  const byKey = new Map(rows.filter(row => !isEmpty(row)).map(row => [textOf(row.key), row]));
+  const empty = keepsEmpty ? rows.filter(isEmpty) : [];
+  const filled = pairsOf(items).map(([key, value]) => {
+    const row = byKey.get(key) ?? addItem();
     fill(row.key, key, isOdd(key, true));
     fill(row.value, value, isOdd(value, false));
+    return row;
   });
+  rows = [...filled, ...empty];
+  arrange(byId("items"), rows.map(row => row.element));
 }
 
 export function allowItems(mayChange) {
@@ -95,7 +96,7 @@ function textOf({ input, isQuoted }) {
 /** Returns what the fields hold, without empty rows: `items`, or else the first `wrong` field and its `problem`. */
 export function readItems() {
   const items = new Map();
-  for (const { key, value } of rows.filter(row => row.key.input.value !== "" || row.value.input.value !== "")) {
+  for (const { key, value } of rows.filter(row => !isEmpty(row))) {
     const invalid = [key, value].find(field => textOf(field) === null);
     const problem = key.input.value === "" ? "Enter a key" : items.has(textOf(key)) ? "Another item has this key" : "";
     if (problem || invalid) {

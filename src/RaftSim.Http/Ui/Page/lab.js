@@ -58,13 +58,20 @@ export function labActions(place, name, isOffered) {
   if (place.dataset.state === state) {
     return;
   }
-  const hadFocus = place.contains(document.activeElement);
+  const hadFocus = place.contains(document.activeElement), focused = document.activeElement.ariaLabel;
   place.dataset.state = state;
   place.replaceChildren(...(Actions[state] ?? []).map(([action, title]) => make("button", {
     type: "button", textContent: title, "aria-label": `${title} ${name}`,
-    onclick: () => perform(action, name, perform.changed),
+    onclick: () => {
+      place.dataset.acted = state;
+      perform(action, name, perform.changed);
+    },
   })));
+
+  // After a change from elsewhere, a key must not trigger another action than the one that had the focus.
+  const next = "acted" in place.dataset ? place.firstChild : [...place.children].find(one => one.ariaLabel === focused);
+  delete place.dataset.acted;
   if (hadFocus) {
-    place.querySelector("button")?.focus();
+    (next ?? byId("servers")).focus({ preventScroll: true });
   }
 }

@@ -2,9 +2,9 @@
 
 import { showBanner } from "./banner.js";
 import { showCommits } from "./commits.js";
-import { costOfJoin } from "./cost.js";
-import { blame, byId, enable, say, show } from "./dom.js";
-import { acceptToken, askForLocalToken, askForToken } from "./entry.js";
+import { costOfJoin, whyNoJoin } from "./cost.js";
+import { blame, byId, clearTransientErrors, enable, say, show } from "./dom.js";
+import { acceptToken, askForToken, offerLocalToken } from "./entry.js";
 import { ask, follow } from "./feed.js";
 import { onlyCurrent } from "./known.js";
 import { openLab } from "./lab.js";
@@ -15,7 +15,7 @@ import { showServers } from "./servers.js";
 import { showSettings } from "./settings.js";
 import { showUpgrade } from "./upgrade.js";
 import { showVariables } from "./variables.js";
-import { compareNames, lacksText, obstacleText, whyNoAddress } from "./words.js";
+import { compareNames, lacksText, whyNoAddress } from "./words.js";
 
 let access = { NeedsToken: false, MayConfigure: false, MayManage: false, MayJoin: false };
 let now = null;
@@ -26,6 +26,9 @@ let receivedAt = 0;
 
 // Since when the server has sent no state, and its error if it has replied; null while the page is live.
 let lost = null;
+
+// The leader and its term as last shown; empty without a leader.
+let leadership = "";
 
 /** The time by the clock of the server. */
 const time = () => now.Time + performance.now() - receivedAt;
@@ -64,11 +67,15 @@ function showAll() {
   say(byId("name"), now.Server);
   say(byId("engine"), `engine ${now.Engine}`);
   show(byId("engine"), Boolean(now.Engine));
-  const view = current();
+  const view = current(), before = leadership;
+  leadership = view.Leader && `${view.Leader} ${view.Term}`;
+  if (leadership && leadership !== before) {
+    clearTransientErrors();
+  }
   show(byId("join"), !view.IsBlind);
   byId("address").disabled = byId("join-button").disabled = !access.MayJoin;
-  enable(byId("join-button"), !view.Obstacle);
-  say(byId("join-rights"), access.MayJoin ? obstacleText(view) : lacksText("join servers", "agent:write"));
+  enable(byId("join-button"), !whyNoJoin(view));
+  say(byId("join-rights"), access.MayJoin ? whyNoJoin(view) : lacksText("join servers", "agent:write"));
   showSettings(view, access.MayConfigure);
   showUpgrade(view);
   showVariables(view, access);
@@ -102,10 +109,9 @@ function showPresent() {
   tickEvents(time());
 }
 
-function lose(reason, status) {
-  // A server that cannot check a token fails with this status.
-  if (status === 500) {
-    askForLocalToken();
+function lose(reason, isUnchecked) {
+  if (reason !== undefined) {
+    offerLocalToken(isUnchecked);
   }
   if (now) {
     lost = { since: lost?.since ?? time(), reason };
@@ -118,9 +124,11 @@ function lose(reason, status) {
 }
 
 async function run() {
-  const refusal = await follow(take, lose);
-  now = null;
-  await askForToken(refusal);
+  for (;;) {
+    const refusal = await follow(take, lose);
+    now = null;
+    await askForToken(refusal);
+  }
 }
 
 byId("join-form").addEventListener("submit", event => {

@@ -1,6 +1,6 @@
 // Asks before something is done, says what it costs, and shows how it went. An open question follows the cluster.
 
-import { byId, enable, make, say, show } from "./dom.js";
+import { byId, enable, make, report, say, show } from "./dom.js";
 
 let cluster = null;
 
@@ -13,7 +13,7 @@ export const inform = describe => confirm(describe, "", null);
 /** Shows that a request has failed. */
 export function informOfFailure(title, problem) {
   inform(() => ({ title, costs: [] }));
-  say(byId("question-error"), problem);
+  report(byId("question-error"), problem, true);
 }
 
 /**
@@ -81,8 +81,9 @@ byId("question-yes").addEventListener("click", async event => {
   mine.isWorking = false;
   const isOpen = mine === asked && byId("question").open;
   if (isOpen && problem) {
+    // Under the next leader, the question shows whether the action is still needed and possible.
     say(button, mine.yes);
-    say(byId("question-error"), problem);
+    report(byId("question-error"), problem, true, true);
     update();
   } else if (isOpen) {
     byId("question").close();

@@ -2,10 +2,10 @@
 // user must choose between the two. A write succeeds only if the settings are as the page has shown them.
 
 import { costOfSettings } from "./cost.js";
-import { blame, byId, enable, make, say, show } from "./dom.js";
-import { ask } from "./feed.js";
+import { blame, byId, enable, make, report, say, setText, show } from "./dom.js";
+import { ask, isUnavailable } from "./feed.js";
 import { confirm } from "./question.js";
-import { lacksText, nanosecondsOf, obstacleText, whyNoDuration, whyNoNumber } from "./words.js";
+import { lacksText, nanosecondsOf, whyNoChange, whyNoDuration, whyNoNumber } from "./words.js";
 
 // `whyNot` validates what was entered. For valid entries, `value` is the same for all spellings, and `json` is sent.
 const duration = mayBeZero => ({ whyNot: text => whyNoDuration(text, mayBeZero), value: nanosecondsOf, json: JSON.stringify });
@@ -43,6 +43,9 @@ const isSame = ({ kind }, one, other) =>
 const isEdited = field => !isSame(field, entered(field), known[field.name]);
 const isInConflict = field => isEdited(field) && !isSame(field, base[field.name], known[field.name]);
 const valueText = value => value === true ? "on" : value === false ? "off" : value;
+
+/** Whether the form has changes that are not saved. */
+export const hasUnsavedSettings = () => known !== null && Fields.some(isEdited);
 
 function makeField(field) {
   const { name, title, kind } = field, isSwitch = kind === Switch;
@@ -85,7 +88,11 @@ const accept = ({ name }) => base[name] = known[name];
 
 function load(field) {
   accept(field);
-  byId(field.name)[field.kind === Switch ? "checked" : "value"] = known[field.name];
+  if (field.kind === Switch) {
+    byId(field.name).checked = known[field.name];
+  } else {
+    setText(byId(field.name), known[field.name]);
+  }
   blame(byId(field.name), "");
 }
 
@@ -111,12 +118,11 @@ function update() {
   }
   const hasEdits = Fields.some(isEdited);
   enable(byId("undo"), hasEdits);
-  enable(byId("save"), hasEdits && !isSaving && known.ModifyIndex !== undefined && !cluster.Obstacle);
+  enable(byId("save"), hasEdits && !isSaving && known.ModifyIndex !== undefined && !whyNoChange(cluster));
 }
 
-function tell(text, isError = false) {
-  say(byId("settings-result"), text);
-  byId("settings-result").classList.toggle("error", isError);
+function tell(...result) {
+  report(byId("settings-result"), ...result);
   update();
 }
 
@@ -138,7 +144,7 @@ function submit() {
   const before = known, first = cluster;
   const describe = now => ({
     title: "Save the settings?", costs: costOfSettings(now, before, values, first),
-    obstacle: obstacleText(now) || (known.ModifyIndex === index ? "" : "The settings were changed elsewhere. Check them first."),
+    obstacle: whyNoChange(now) || (known.ModifyIndex === index ? "" : "The settings were changed elsewhere. Check them first."),
   });
   if (describe(cluster).costs.length === 0) {
     write(values, index);
@@ -169,7 +175,7 @@ async function write(values, index) {
   } else if (reply.json === false) {
     tell("Not saved: the settings were changed elsewhere in the meantime. Check them, and save again.", true);
   } else {
-    tell(`${reply.status === 0 || reply.status >= 500 ? "The request failed" : "Not saved"}: ${reply.text}`, true);
+    tell(`${isUnavailable(reply) ? "The request failed" : "Not saved"}: ${reply.text}`, true, isUnavailable(reply));
   }
   written = null;
 }
@@ -191,12 +197,13 @@ export function showSettings(now, mayChange) {
   }
 
   // A value that can be neither saved nor undone would look like the cluster's.
-  if (!mayChange) {
+  if (!mayChange && hasUnsavedSettings()) {
     Fields.forEach(load);
+    tell("Your changes were discarded, because this token may not change the settings.", true);
   }
   update();
   Fields.forEach(({ name }) => byId(name).disabled = !mayChange);
   show(byId("settings-buttons"), mayChange);
   say(byId("settings-notice"), !mayChange ? lacksText("change the settings", "operator:write")
-    : `${now.IsBlind ? "These values may be outdated. " : ""}${obstacleText(now)}`);
+    : `${now.IsBlind ? "These values may be outdated. " : ""}${whyNoChange(now)}`);
 }

@@ -1,6 +1,6 @@
 // The requests for variables. Each throws an Error with one line of text if the server cannot answer it.
 
-import { ask } from "./feed.js";
+import { ask, isUnavailable } from "./feed.js";
 
 let root = "";
 
@@ -14,7 +14,8 @@ async function send(method, url, { body, signal, expected, needs }) {
   const reply = await ask(method, url, body, signal);
   if (!reply.ok && reply.status !== expected) {
     const text = reply.text.replace(/^RPC Error:: \d+,/, "").trim().split("\n")[0];
-    throw new Error(reply.status === 403 && needs ? `${text}: this needs the permission ${needs} for the path.` : text);
+    const message = reply.status === 403 && needs ? `${text}: this needs the permission ${needs} for the path.` : text;
+    throw Object.assign(new Error(message), { isTransient: isUnavailable(reply) });
   }
   return reply;
 }

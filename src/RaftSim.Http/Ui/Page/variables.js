@@ -2,9 +2,9 @@
 // connection, and a browser has only six to a server for all of its tabs.
 
 import { arrange, byId, enable, make, say, show } from "./dom.js";
-import { onChange, opened, openVariable, setReachable, takeVariable } from "./editor.js";
+import { onChange, opened, openVariable, setReachable, suspendVariable, takeUnknown, takeVariable } from "./editor.js";
 import { list, read, rightsOf, setRoot } from "./store.js";
-import { clockText, lacksText } from "./words.js";
+import { clockText, lacksText, whyNoChange } from "./words.js";
 
 const PageSize = 10;
 const Patience = 8_000;
@@ -26,14 +26,24 @@ const prefix = () => byId("prefix").value.trim();
 export function showVariables(now, access) {
   [byId("variables"), byId("to-variables")].forEach(element => show(element, Boolean(access.Variables)));
   say(byId("variables-stale"), now.Leader ? "" : "may be outdated: no leader is known");
-  enable(byId("variable-new"), !now.IsBlind);
-  setReachable(!now.IsBlind);
+  say(byId("variables-obstacle"), now.Leader ? "" : whyNoChange(now));
+  enable(byId("variable-new"), now.Leader !== "");
+  setReachable(now.Leader !== "");
   const state = JSON.stringify([now.Id, now.Applied, now.Leader, access]);
   if (access.Variables && state !== seen && reading === null) {
     setRoot(access.Variables);
     [seen, isStale, isRestricted] = [state, !now.Leader, !access.MayManage];
     refresh();
   }
+}
+
+/** Removes what was read with a token that no longer works. */
+export function suspendVariables() {
+  reading?.abort();
+  [reading, seen, rows] = [null, "", new Map()];
+  byId("paths").replaceChildren();
+  say(byId("variables-error"), "");
+  suspendVariable();
 }
 
 // Replaces a reading that is under way: its result may be older than what the user has just done.
@@ -50,13 +60,22 @@ async function refresh() {
   say(byId("variables-error"), result.error ? `Cannot read the variables: ${result.error.message}` : "");
   if (result.error) {
     seen = "";
+    say(byId("no-paths"), "");
   } else if (result.page.variables.length === 0 && tokens.length > 1) {
     turn(tokens.slice(0, -1));
+    return;
   } else {
     showPage(result.page, result.rights);
-    if (path) {
-      takeVariable(result.variable, result.rights);
-    }
+  }
+  if (!path) {
+    return;
+  }
+
+  // A server without a leader may be behind, so what it lacks need not have been deleted.
+  if (result.error || (options.isStale && result.variable === null && result.rights.MayRead)) {
+    takeUnknown();
+  } else {
+    takeVariable(result.variable, result.rights);
   }
 }
 

@@ -62,6 +62,9 @@ export const lacksText = (action, ...permissions) =>
 /** Says why the page's server carries out no action; empty if it does. */
 export const obstacleText = ({ Obstacle }) => Obstacle && `${Obstacle}, so use the page of another server to change the cluster.`;
 
+/** The same for a change that needs a leader. */
+export const whyNoChange = now => obstacleText(now) || (now.Leader ? "" : "Nothing can be changed while there is no leader.");
+
 const Nanoseconds = { ns: 1, us: 1e3, µs: 1e3, μs: 1e3, ms: 1e6, s: 1e9, m: 60e9, h: 3_600e9 };
 
 /** The exact length of a valid duration as Go writes it; null if it has a fraction of a nanosecond. */
