@@ -118,6 +118,18 @@ test("The keyboard steps from event to event", () => withPage(run, Looks.light, 
   await page.waitForFunction(text => document.querySelector("#rows tr.chosen")?.textContent === text, first);
 }));
 
+test("A step or a search goes on from the view, not from an event outside it", () => withPage(run, Looks.light, async page => {
+  for (const act of ["step(1)", "step(-1)", "find('append', 1)", "find('append', -1)"]) {
+    const cursor = await page.evaluate(`showFirst(); show(40e9, 44e9); ${act}; view.cursor`);
+    assert.ok(cursor >= 39e9 && cursor <= 45e9, `${act}: ${cursor}`);
+  }
+}));
+
+test("A new search replaces the last one", () => withPage(run, Looks.light, async page => {
+  for (const key of ["/", "a", "Escape", "/", "b"]) await page.keyboard.press(key);
+  assert.equal(await page.getByRole("searchbox").inputValue(), "b");
+}));
+
 test("A search moves to an event that has all its words", () => withPage(run, Looks.light, async page => {
   await page.keyboard.press("/");
   await page.keyboard.type("leader term");

@@ -98,6 +98,12 @@ test("A time in the report leads to that time on the timeline", () => withPage(u
   await page.getByRole("link", { name: "10s", exact: true }).first().click();
   await page.locator("#readout").filter({ hasText: /^8s to 12s.*cursor at 10s$/ }).waitFor();
   assert.ok((await page.locator("#chart").boundingBox()).y < Looks.light.viewport.height / 2);
+  assert.match((await page.locator("#rows tr.chosen").allTextContents()).join(), /^10s.*stop/);
+  for (const link of await page.locator(".report-lines a").all()) {
+    await link.click();
+    await nextFrame(page);
+    assert.equal(await page.locator("#rows tr.chosen").count(), 1);
+  }
 }));
 
 test("Enter on a time keeps the filters, and the keys go on from that time", () =>

@@ -65,7 +65,7 @@ internal sealed class WhatIfPage : IReportWriter
     public void WriteTable(ReportTable run)
     {
         bool isOnTimeline = run.Seed == _onTimeline?.ShownRun.Seed;
-        IEnumerable<string?> links = run.Lines.Select(line => isOnTimeline ? $"#t={line.At}&span=4s" : null);
+        IEnumerable<string?> links = run.Lines.Select(line => isOnTimeline ? $"#t={line.At}&span=4s&select=1" : null);
         AddTable("report-lines", run.Titles, run.Rows.Zip(links), run.HealthColumn);
         if (_onTimeline is not null && !isOnTimeline)
         {

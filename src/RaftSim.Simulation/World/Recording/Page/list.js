@@ -70,7 +70,7 @@ function drawStanding(time) {
 
 // From where a step or a search goes on: from what is chosen, else from the cursor, or from the edge of a view without it.
 function goesOnAt(direction) {
-  if (view.chosen >= 0 && events.t[view.chosen] === view.cursor) return view.chosen + direction;
+  if (isCursorSeen() && view.chosen >= 0 && events.t[view.chosen] === view.cursor) return view.chosen + direction;
   const place = lower(events.t, isCursorSeen() ? view.cursor : direction > 0 ? view.from : view.to);
   return direction > 0 ? place : place - 1;
 }

@@ -218,7 +218,11 @@ const Keys = {
   PageUp: () => pan(-0.9), PageDown: () => pan(0.9),
   "+": () => zoom(0.5, aim()), "=": () => zoom(0.5, aim()), "-": () => zoom(2, aim()), 0: showAll,
   Home: () => show(run.from, run.from + view.to - view.from), End: () => show(run.end - view.to + view.from, run.end),
-  n: () => step(1), p: () => step(-1), v: showViolation, "/": () => words.focus(),
+  n: () => step(1), p: () => step(-1), v: showViolation,
+  "/": () => {
+    words.focus();
+    words.select();
+  },
   Escape: () => {
     view.chosen = -1;
     showDetails(null);

@@ -104,6 +104,21 @@ function isShownEvent(event) {
   return server < 0 || view.servers[server];
 }
 
+// A report looks at the cluster this often, so its times are up to this much late.
+const ReportInterval = 1e8;
+
+// The event behind a time of a report: the latest step, change of the cluster or change of a role, else the last event shown.
+function reportedAt(time) {
+  const isNews = i => [OfNote, OfStrike, OfCluster, OfMember, OfViolation].includes(events.kind[i])
+    || (events.kind[i] === OfChange && newRoles.has(events.item[i]));
+  const last = lastUpTo(events.t, time);
+  let news = -1;
+  for (let i = last; i >= 0 && events.t[i] >= (news < 0 ? time - ReportInterval : events.t[news]); i--) if (isNews(i)) news = i;
+  if (news >= 0) return news;
+  for (let i = last; i >= 0; i--) if (isShownEvent(i)) return i;
+  return 0;
+}
+
 // The parts of the address that hold the filters.
 function filterParts() {
   const parts = [], hidden = Groups.filter((_, i) => !view.groups[i]).join(",");
@@ -124,7 +139,7 @@ function writeAddress() {
 }
 
 // #t=1.2s&span=40ms, with the time in the middle; zoom=N instead of a span is N times nearer than the whole run. Without a time,
-// the whole run is shown, and the cursor is at the violation or at what happens first.
+// the whole run is shown, and the cursor is at the violation or at what happens first. A report's links add select=1.
 function readAddress() {
   const given = new URLSearchParams(location.hash.slice(1));
   const hidden = (given.get("hide") ?? HiddenAtFirst).split(",");
@@ -137,12 +152,13 @@ function readAddress() {
     showViolation();
     showAll();
   } else {
-    view.chosen = -1;
+    if (view.chosen >= 0 && Math.round(events.t[view.chosen]) !== Math.round(cursor)) view.chosen = -1;
     const near = parseFloat(given.get("zoom") ?? "");
     const asked = near > 0 ? (run.end - run.from) / near : readTime(given.get("span") ?? "");
     const span = asked > 0 ? asked : view.to - view.from;
     show(middle - span / 2, middle + span / 2);
     setCursor(Number.isNaN(cursor) ? middle : cursor);
+    if (given.has("select")) choose(reportedAt(Math.round(middle)));
   }
   if (given.has("find")) find(given.get("find"), 1);
 }
