@@ -11,16 +11,22 @@ internal sealed record Advice(
     IReadOnlyList<(string Text, string Cost, WhatIfOutcome Outcome)> WorkingRemedies, IReadOnlyList<string> TriedKinds,
     bool Survives, bool IsPartial)
 {
+    /// <summary>The sentence about the margin with which the remedies work.</summary>
+    public static string MarginNote =>
+        $"Each also holds if servers take up to {TimingJitter.StartDelayMax} to start, and steps come somewhat early or late.";
+
     /// <summary>The sentences after the remedies that work.</summary>
-    public IReadOnlyList<string> Notes => this switch
+    public IReadOnlyList<string> Notes => Shortfalls is [] ? [MarginNote] : Shortfalls;
+
+    /// <summary>The sentences on why remedies are missing; empty if the search is complete and has found some.</summary>
+    public IReadOnlyList<string> Shortfalls => this switch
     {
         { IsPartial: true } => ["Partial advice: the search was interrupted before all remedies were tried."],
         { WorkingRemedies.Count: 0, TriedKinds.Count: 0 } =>
             ["None of the usual remedies applies to this scenario.", .. LastResort],
         { WorkingRemedies.Count: 0 } =>
             [$"None of these works with a margin, alone or in pairs: {NameList.Join([.. TriedKinds])}.", .. LastResort],
-        _ => [$"Each also holds if servers take up to {TimingJitter.StartDelayMax} to start, and steps come somewhat "
-            + "early or late."],
+        _ => [],
     };
 
     private IEnumerable<string> LastResort =>

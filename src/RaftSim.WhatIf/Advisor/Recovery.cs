@@ -21,6 +21,8 @@ internal sealed record Recovery(IReadOnlyList<string> Notes, IReadOnlyList<Timed
         string withoutMajority = $"If a majority of the voters cannot come back, {ProcedureOf(outcome.WhatIf.Product)}";
         return run switch
         {
+            { HasDataLoss: true } when outcome.WhatIf.Product == Product.RaftSim =>
+                new([AfterDataLoss, "For the steps, run 'raftsim help missing-data'."], []),
             { HasDataLoss: true } => new([AfterDataLoss], []),
             { Result.Violation: not null } => null,
             { Survives: false } when search.ForWrites() is { } repair => new(
@@ -35,7 +37,7 @@ internal sealed record Recovery(IReadOnlyList<string> Notes, IReadOnlyList<Timed
     }
 
     private static string ProcedureOf(Product product) => product == Product.RaftSim
-        ? "use 'raftsim storage recover': see \"Permanent loss of quorum\" in docs/guides/RECOVERY.md."
+        ? "use 'raftsim storage recover'. For the steps, run 'raftsim help lost-quorum'."
         : "restart the remaining servers with a raft/peers.json that lists only them, as Nomad's guide to outage recovery "
             + "describes.";
 }

@@ -10,9 +10,6 @@ namespace RaftSim.WhatIf.Advisor;
 /// <param name="runner">Repeats the run.</param>
 internal sealed class RepairSearch(WhatIfScenario whatIf, RunReport run, IWhatIfRunner runner)
 {
-    // A run keeps its history in memory, so it does not wait for settings such as a stabilization time of hours.
-    private static readonly Duration _waitMax = Duration.Seconds(600);
-
     private readonly ScenarioCluster _cluster = whatIf.Scenario.Cluster;
     private readonly Duration _repairAt = whatIf.Scenario.Duration + Duration.Seconds(1);
 
@@ -73,7 +70,7 @@ internal sealed class RepairSearch(WhatIfScenario whatIf, RunReport run, IWhatIf
     private RunReport? Simulate(Repair repair, Duration wait)
     {
         SimScenario template =
-            whatIf.Scenario with { Steps = [], Duration = _repairAt + (wait < _waitMax ? wait : _waitMax) };
+            whatIf.Scenario with { Steps = [], Duration = _repairAt + (wait < RunLength.WaitMax ? wait : RunLength.WaitMax) };
         string text = $"{template}{string.Join('\n', whatIf.Lines.Concat(repair.Steps))}";
         return template.Faults.Kinds.Count == 0 && SimScenario.TryRead(text, null, out SimScenario repaired, out _)
             ? runner.Run(_ => repaired, [run.Seed], $"trying: {repair.Text}").SingleOrDefault()

@@ -30,6 +30,7 @@ internal sealed record ReportTable(
     {
         ReportedHealth.Healthy => "healthy",
         ReportedHealth.Unhealthy => "unhealthy",
+        ReportedHealth.NotChecked => "not checked",
         _ => "no leader",
     };
 
@@ -40,6 +41,7 @@ internal sealed record ReportTable(
     private static string ToleranceOf(ReportLine line) => line switch
     {
         { Health: ReportedHealth.NoLeader } => "-",
+        { Health: ReportedHealth.NotChecked } => string.Create(CultureInfo.InvariantCulture, $"- (really {line.RealTolerance})"),
         _ when line.RealTolerance < line.FailureTolerance =>
             string.Create(CultureInfo.InvariantCulture, $"{line.FailureTolerance} (really {line.RealTolerance})"),
         _ => line.FailureTolerance.ToString(CultureInfo.InvariantCulture),

@@ -55,6 +55,20 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
     public string? InterruptionNotice =>
         IsPartial ? $"Partial result: interrupted after {Result.Count} of {PlannedRuns} runs." : null;
 
+    /// <summary>The notice that the grade may be due only to the end of the runs; null if it is not.</summary>
+    public string? EarlyEndNotice
+    {
+        get
+        {
+            Duration needed = RunLength.Needed(WhatIf);
+            bool mayPromote = Level == GradeLevel.Weakened && needed > WhatIf.Scenario.Duration
+                && Result.FromBest.Any(static run => run.IsDegraded && run.NonVoters.Except(run.Down).Any());
+            return mayPromote
+                ? $"Autopilot may not have finished when the run ends. To see its result, run it with --duration {needed}."
+                : null;
+        }
+    }
+
     /// <summary>The sentence about failed expectations; null if there are none.</summary>
     public string? ExpectationFailure => Result.FromBest.LastOrDefault(static report => report.Broken.Count > 0) is { } worst
         ? $"Not as expected in {Result.UnmetExpectationCount} of {Result.Count} runs: {worst.Broken[0]}."

@@ -62,6 +62,7 @@ internal sealed class Grade(IReadOnlyList<RunReport> runs)
     {
         { HasDataLoss: true } => "the servers that form a majority lack committed data",
         { LostAt: null } => "a checker found a bug in RaftSim",
+        { After.Voters: 0, Voters.Count: var voters } => Invariant($"no voter works, and a majority is {(voters / 2) + 1}"),
         { After.Voters: var working, Voters.Count: var voters } when working <= voters / 2 =>
             Invariant(
                 $"only {working} of {Voters(voters)} {(working == 1 ? "works" : "work")}, and a majority is {(voters / 2) + 1}"),

@@ -54,8 +54,12 @@ internal sealed class HealthTracker(SimBackend backend, ReportEventLog log, Memb
             CheckUndetectedFault(member, looksHealthy ? fault : ServerFault.None);
         }
 
-        // Before its first check, a leader reports the cluster as unhealthy.
-        ReportedHealth health = state is { Healthy: true } ? ReportedHealth.Healthy : ReportedHealth.Unhealthy;
+        ReportedHealth health = state switch
+        {
+            null => ReportedHealth.NotChecked,
+            { Healthy: true } => ReportedHealth.Healthy,
+            _ => ReportedHealth.Unhealthy,
+        };
         HealthSample sample =
             new(backend.SinceStart, leader is null ? ReportedHealth.NoLeader : health, state?.FailureTolerance ?? 0);
         if (_samples.Count == 0 || _samples[^1].Health != sample.Health || _samples[^1].Tolerance != sample.Tolerance)

@@ -267,8 +267,11 @@ internal sealed class ReportRecorder : IScenarioRecorder
 
     private static Duration? HealthyFrom(HealthSample[] samples)
     {
-        int from = Array.FindLastIndex(samples, static sample => sample.Health != ReportedHealth.Healthy) + 1;
-        return from < samples.Length ? samples[from].At : null;
+        int from =
+            Array.FindLastIndex(samples, static sample => sample.Health is ReportedHealth.NoLeader or ReportedHealth.Unhealthy);
+        return samples[^1].Health == ReportedHealth.Healthy
+            ? samples.Skip(from + 1).First(static sample => sample.Health == ReportedHealth.Healthy).At
+            : null;
     }
 
     private void Poll()

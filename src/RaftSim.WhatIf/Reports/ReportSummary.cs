@@ -15,6 +15,7 @@ internal sealed class ReportSummary(IReadOnlyList<RunReport> runs)
     {
         NoLeader,
         Unhealthy,
+        NotChecked,
         FalselyHealthy,
         ServersRemoved,
         Recovered,
@@ -73,6 +74,7 @@ internal sealed class ReportSummary(IReadOnlyList<RunReport> runs)
     private static FinalState FinalStateOf(RunReport run) => run switch
     {
         { Lines: [.., { Health: ReportedHealth.NoLeader }] } => FinalState.NoLeader,
+        { Lines: [.., { Health: ReportedHealth.NotChecked }] } => FinalState.NotChecked,
         { HealthyFrom: null } => FinalState.Unhealthy,
         { Survives: false } or { FinalFaults.Count: > 0 } => FinalState.FalselyHealthy,
         { Removed.Count: > 0 } => FinalState.ServersRemoved,
@@ -149,6 +151,7 @@ internal sealed class ReportSummary(IReadOnlyList<RunReport> runs)
         {
             FinalState.NoLeader => $"There is no leader at the end {share}.",
             FinalState.Unhealthy => $"The cluster is unhealthy at the end {share}.",
+            FinalState.NotChecked => $"A new leader has not checked the health yet at the end {share}.",
             FinalState.FalselyHealthy =>
                 $"The cluster looks healthy at the end {share}, although "
                     + $"{DescribeFaults(subset, static run => run.FinalFaults)}.",

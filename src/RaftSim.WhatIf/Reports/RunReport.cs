@@ -19,8 +19,8 @@ internal sealed record RunReport
     public required Duration Leaderless { get; init; }
 
     /// <summary>
-    /// The total time with a reported failure tolerance of 0: one more failure would have stopped the cluster, or there was no
-    /// leader.
+    /// The total time with a reported failure tolerance of 0: one more failure would have stopped the cluster, or no leader
+    /// had checked it.
     /// </summary>
     public required Duration OnTheBrink { get; init; }
 

@@ -140,7 +140,7 @@ public sealed class ReportAccuracyTests
 
     [Theory]
     [InlineData("at 1s kill all\nat 2s stop leader", "Not as expected: stop leader: but there is no leader.")]
-    [InlineData("servers n-1.dc1 n-2.dc1 n-3.dc1\nat 1s add 2", "n-4.dc1 and n-5.dc1 join the cluster.")]
+    [InlineData("servers n-1.dc1 n-2.dc1 n-3.dc1\nat 1s add 2", "n-4.dc1 and n-5.dc1 start and ask to join.")]
     [InlineData("servers s1 s2 s3\nat 1s cut-link s1 s3", "The link between s1 and s3 is cut.")]
     [InlineData("servers a b c d\nleads a\nwaiting b\nat 1s readdress d",
         "d is admitted without a vote.")]

@@ -86,6 +86,7 @@ public sealed class ReportConsistencyTests
         Assert.Equal(health == ReportedHealth.NoLeader, summary.StartsWith("There is no leader", StringComparison.Ordinal));
         Assert.Equal(
             health == ReportedHealth.Unhealthy, summary.StartsWith("The cluster is unhealthy", StringComparison.Ordinal));
+        Assert.Equal(health == ReportedHealth.NotChecked, summary.StartsWith("A new leader has not", StringComparison.Ordinal));
         if (Find(summary, "(All servers|The remaining servers|throughout)") is not { } claim)
         {
             return;
@@ -95,7 +96,7 @@ public sealed class ReportConsistencyTests
         Assert.Equal(gone, Split(Find(summary, $"^In this run, {Names} (?:is|are) removed")).Order());
         Duration from = Find(summary, $" by {Time}") is { } time ? TimeOf(time) : Duration.Zero;
         AssertEachIfAny(report.Lines.Where(line => RunReport.Round(line.At) > from), static line =>
-            Assert.Equal(ReportedHealth.Healthy, line.Health));
+            Assert.Contains(line.Health, new[] { ReportedHealth.Healthy, ReportedHealth.NotChecked }));
         Assert.DoesNotContain(report.Sentences, one =>
             from > Duration.Zero && one.At > from && Find(one.Text, "(admitted|promote[sd])") is not null);
         if (claim is "All servers" && from == Duration.Zero)

@@ -23,6 +23,6 @@ public sealed class VoterAndRemovalTests
             "servers 5\nautopilot CleanupDeadServers=false\nfor 12s\nat 500ms remove-dead\nat 1s kill s0 s1\nat 5s remove-dead\n"
                 + "at 7s expect removed s0 s1\nat 7s kill s2\nexpect voters 3").Tell(1);
         Assert.Empty(report.Broken);
-        Assert.Single(report.Lines, static line => line.Text.Contains("The operator removes", StringComparison.Ordinal));
+        Assert.Single(report.Lines, static line => line.Text.Contains("asks to remove", StringComparison.Ordinal));
     }
 }

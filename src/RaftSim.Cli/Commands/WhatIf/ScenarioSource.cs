@@ -35,6 +35,9 @@ internal sealed class ScenarioSource
         }
     }
 
+    /// <summary>Whether the text or an option gives the length of the run.</summary>
+    public bool HasLength => Lines.Any(static line => FirstWordOf(line).Equals("for", StringComparison.OrdinalIgnoreCase));
+
     // A replaced line stays as an empty one, so that the others keep their numbers.
     private IEnumerable<string> FileLines =>
         ScenarioLine.LinesOf(_text).Select(line => _replaced.Count > 0 && _replaced.Contains(FirstWordOf(line)) ? "" : line);

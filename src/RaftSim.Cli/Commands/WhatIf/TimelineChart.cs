@@ -43,6 +43,7 @@ internal sealed class TimelineChart(RunReport run, ScenarioCluster cluster)
     private static RowSegment SegmentOf(HealthSample report) => report.Health switch
     {
         ReportedHealth.NoLeader => new(report.At, "stop", "no leader"),
+        ReportedHealth.NotChecked => new(report.At, "out", "not checked"),
         ReportedHealth.Healthy => new(report.At, "fine", $"healthy, tolerance {report.Tolerance}"),
         _ => new(report.At, "warn", $"unhealthy, tolerance {report.Tolerance}"),
     };

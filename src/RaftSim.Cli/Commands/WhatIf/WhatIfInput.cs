@@ -82,6 +82,11 @@ internal sealed record WhatIfInput(string Source, string Text) : IWhatIfInput
         AddEvents(builder, arguments);
         SimScenario parsed = builder.Read(Cluster);
         WhatIfScenario scenario = new(arguments, builder.Title, parsed, SeedList.Of(arguments));
+        if (!builder.HasLength)
+        {
+            scenario = RunLength.Extend(scenario);
+        }
+
         if (arguments.ValueOf(OptionNames.MoreServers) is { } more)
         {
             scenario = ScaleOut.Apply(scenario, more);

@@ -115,7 +115,7 @@ internal static class WhatIfJson
             ["At"] = ReportTable.TimeOf(line.At),
             ["Range"] = Encode(result.TimesOf(line)),
             ["Health"] = ReportTable.LabelOf(line.Health),
-            ["FailureTolerance"] = line.FailureTolerance,
+            ["FailureTolerance"] = line.Health == ReportedHealth.NotChecked ? line.RealTolerance : line.FailureTolerance,
             ["Text"] = line.Text,
         }),
     };

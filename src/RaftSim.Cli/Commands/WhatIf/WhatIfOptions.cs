@@ -83,7 +83,8 @@ internal static class WhatIfOptions
         "The operator removes the servers that are down before each step that takes more down.");
 
     public static Option<string?> Length { get; } = Value(
-        "--duration", "TIME", "How long each run lasts. Default: 60s, and 3m for Nomad.");
+        "--duration", "TIME",
+        "How long each run lasts. Default: 60s, 3m for Nomad, or longer if autopilot needs it after the last step.");
 
     public static Option<string?> Seeds { get; } = Value(OptionNames.Seeds, "A..B",
         $"The seeds to run. Default: {SeedList.ScenarioDefault}, and {SeedList.CheckUpDefault} in a check-up.");

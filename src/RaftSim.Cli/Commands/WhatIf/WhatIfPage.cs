@@ -128,8 +128,6 @@ internal sealed class WhatIfPage : IReportWriter
             _html.Append($"<section id=\"{SectionId(index)}\">\n");
             Add("h2", check.Title);
             report.Write(check.Outcome!);
-            report.WriteRecovery(check.Outcome);
-            report.WriteAdvice(check.Outcome);
             _html.Append("</section>\n");
         }
 

@@ -36,12 +36,12 @@ internal sealed class WhatIfReport(IReportWriter writer)
         });
         WriteLine(outcome.Result.Verdict);
         WriteLine(outcome.Caveat, LineStyle.Notice);
+        WriteLine(outcome.EarlyEndNotice, LineStyle.Notice);
         WriteLine(outcome.ExpectationFailure, LineStyle.Failure);
         writer.DrawChart(outcome);
         foreach (ReportTable run in outcome.Reports)
         {
-            WriteLine("");
-            WriteLine(run.Heading, LineStyle.Heading);
+            WriteHeading(run.Heading);
             writer.WriteTable(run);
         }
 
@@ -60,26 +60,24 @@ internal sealed class WhatIfReport(IReportWriter writer)
     }
 
     /// <summary>Writes how to bring the cluster back, if it is lost or weakened.</summary>
-    public void WriteRecovery(WhatIfOutcome? outcome, string heading = "Recovery")
+    public void WriteRecovery(WhatIfOutcome outcome)
     {
-        if (outcome?.Recovery is { } recovery)
+        if (outcome.Recovery is { } recovery)
         {
-            WriteLine("");
-            WriteLine(heading, LineStyle.Heading);
+            WriteHeading("Recovery");
             WriteLines(recovery.Notes.Select(static note => $"  {note}"));
         }
     }
 
     /// <summary>Writes the remedies that work, each with its verdict and its command, if any were tried.</summary>
-    public void WriteAdvice(WhatIfOutcome? outcome, string heading = "Advice")
+    public void WriteAdvice(WhatIfOutcome outcome)
     {
-        if (outcome?.Advice is not { } advice)
+        if (outcome.Advice is not { } advice)
         {
             return;
         }
 
-        WriteLine("");
-        WriteLine(heading, LineStyle.Heading);
+        WriteHeading("Advice");
         foreach ((string text, string cost, WhatIfOutcome remedied) in advice.WorkingRemedies)
         {
             WriteLine($"  {text}", LineStyle.Remedy);
@@ -90,7 +88,7 @@ internal sealed class WhatIfReport(IReportWriter writer)
         WriteLines(advice.Notes.Select(static note => $"  {note}"));
     }
 
-    /// <summary>Writes the table of a check-up, the command for each row, and the recovery and advice for each failure.</summary>
+    /// <summary>Writes the table of a check-up, the command for each row, and the recoveries and remedies of all rows.</summary>
     public void Write(CheckUp checkUp)
     {
         WriteLine(checkUp.Title, LineStyle.Title);
@@ -105,11 +103,40 @@ internal sealed class WhatIfReport(IReportWriter writer)
             checkUp.Checks.Where(static check => check.Arguments is not null)
                 .Select(static check => $"  {check.Arguments!.ToCommand()}"),
             LineStyle.Command);
-        foreach (Check check in checkUp.Checks)
+        CheckUpAdvice advice = new(checkUp);
+        if (advice.RecoveryNotes.Any())
         {
-            WriteRecovery(check.Outcome, $"Recovery: {check.Title}");
-            WriteAdvice(check.Outcome, $"Advice: {check.Title}");
+            WriteHeading("Recovery");
+            WriteLines(advice.RecoveryNotes.Select(static note => $"  {note}"));
         }
+
+        if (advice.Notes.Any())
+        {
+            WriteAdvice(advice);
+        }
+    }
+
+    private void WriteAdvice(CheckUpAdvice advice)
+    {
+        WriteHeading("Advice");
+        foreach (CheckUpRemedy remedy in advice.Remedies)
+        {
+            WriteLine($"  {remedy.Text}", LineStyle.Remedy);
+            WriteLines([$"    {remedy.Reach}", $"    Cost: {remedy.Cost}."]);
+            foreach ((string title, WhatIfOutcome remedied) in remedy.Rows)
+            {
+                WriteLine($"    {title}: {remedied.Result.Grade.Headline}");
+                WriteLine($"      {remedied.WhatIf.Arguments.ToCommand()}", LineStyle.Command);
+            }
+        }
+
+        WriteLines(advice.Notes.Select(static note => $"  {note}"));
+    }
+
+    private void WriteHeading(string heading)
+    {
+        WriteLine("");
+        WriteLine(heading, LineStyle.Heading);
     }
 
     private void WriteLists(IEnumerable<(string, IReadOnlyList<string>)> lists)

@@ -38,7 +38,7 @@ internal sealed partial class ScenarioVerb
 
     private static void Transfer(SimBackend backend, int target, int to)
     {
-        backend.ReportAction("the operator transfers leadership to {who}", to);
+        backend.ReportAction("the operator asks to transfer leadership to {who}", to);
         backend.Recorder?.OnTransfer(to);
         (string? id, string? address) = backend.Identify(to);
         Send(backend, target, new TransferLeadershipRequest(id, address));
@@ -46,7 +46,7 @@ internal sealed partial class ScenarioVerb
 
     private static void Remove(SimBackend backend, int target, int removed)
     {
-        backend.ReportAction("the operator removes {who}", removed);
+        backend.ReportAction("the operator asks to remove {who}", removed);
         (string? id, string? address) = backend.Identify(removed);
         Send(backend, target, new RemoveServerRequest(id, address));
     }
@@ -65,7 +65,7 @@ internal sealed partial class ScenarioVerb
 
         Duration end = backend.Now + _removalTimeout;
         int? target = null;
-        backend.ReportAction("the operator removes {who}", [.. dead]);
+        backend.ReportAction("the operator asks to remove {who}", [.. dead]);
         backend.Script.AddPoll(() =>
         {
             bool isPreviousGone = target is null
@@ -110,7 +110,7 @@ internal sealed partial class ScenarioVerb
             ? new("autopilot must be followed by SETTING=VALUE, such as MinQuorum=3", words[^1])
             : ForOne(hasServer ? words[1] : Leader, (backend, server) =>
             {
-                backend.ReportAction($"the operator sets {string.Join(", ", changes)}");
+                backend.ReportAction($"the operator asks to set {string.Join(", ", changes)}");
                 Send(backend, server, new SetAutopilotConfigRequest(config, null));
             });
     }
@@ -121,7 +121,7 @@ internal sealed partial class ScenarioVerb
         int[] servers = [.. Enumerable.Range(FirstAdded, ScenarioAddition.CountOf(words))];
         return Bind(backend =>
         {
-            backend.ReportAction("{who} joins the cluster", servers);
+            backend.ReportAction("{who} starts and ask{s} to join", servers);
             Array.ForEach(servers, backend.Add);
         });
     }

@@ -67,14 +67,26 @@ public sealed class WhatIfCheckUpTests : IDisposable
         (string text, string error) = await InProcess.EndAsync(
             1, _shell.Folder, null, WhatIfShell.Split("what-if q.txt --check-up --duration 15s --seed 1 --html p.html"));
         Assert.Matches(@"\n  Zone <b> is lost +failed +lost in 1 of 1 runs +permanently\n  Zone c is lost +passed ", text);
-        Assert.Matches(@"\nRecovery: Zone <b> is lost\n  In this run, starting one server \(s0\) ", text);
-        Assert.Contains("is lost\n  Run 2 more servers, 5 in all, in 3 zones.", text, StringComparison.Ordinal);
-        Assert.Contains("\nAdvice: Replace all servers\n", text, StringComparison.Ordinal);
-        Assert.Contains("\n  Set CleanupDeadServers to true.", text, StringComparison.Ordinal);
+        Assert.Matches(@"\n  [^\n]*Zone <b> is lost[^\n:]*: In this run, starting one server \(s0\) ", text);
+        Assert.Matches(@"\n  Run 2 more servers, 5 in all, in 3 zones\.\n(    .*\n)+    Zone <b> is lost: ", text);
+        Assert.Matches(@"\n  Set CleanupDeadServers to true\.\n    This fixes 1 of the 2 failures\.\n.*\n    Replace all ", text);
         Assert.EndsWith("error: the check-up failed: Zone <b> is lost; Replace all servers\n", error, StringComparison.Ordinal);
         string page = await _shell.ReadAsync("p.html");
         Assert.Contains("Zone &lt;b&gt; is lost", page, StringComparison.Ordinal);
         Assert.DoesNotContain("<b>", page, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Each_remedy_is_given_once_with_the_failures_that_it_fixes()
+    {
+        string text = await _shell.RunAsync(
+            "what-if --product nomad --servers 2 --check-up --duration 15s --seed 1 --html p.html", exit: 1);
+        string page = await _shell.ReadAsync("p.html");
+
+        Assert.Contains(
+            "\nAdvice\n  Run 1 more server, 3 in all.\n    This fixes both failures.\n", text, StringComparison.Ordinal);
+        string[] sentences = ["Run 1 more server, 3 in all.", "Each also holds", "If a majority of the voters cannot come back"];
+        AssertEach(sentences, sentence => Assert.Equal((1, 1), (text.AsSpan().Count(sentence), page.AsSpan().Count(sentence))));
     }
 
     [Fact]

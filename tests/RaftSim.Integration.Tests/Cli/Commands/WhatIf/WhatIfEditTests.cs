@@ -11,11 +11,17 @@ public sealed class WhatIfEditTests
 {
     [Theory]
     [InlineData("", "--kill leader,s1 --restart-after 5s", "10s kill leader s1;15s restart all;1m0s")]
+    [InlineData("", "--kill s1 --restart-after 30s", "10s kill s1;40s restart all;1m10s")]
+    [InlineData("for 60s", "--kill s1 --restart-after 30s", "10s kill s1;40s restart all;1m0s")]
+    [InlineData("expect leader", "--kill s1 --restart-after 30s", "10s kill s1;40s restart all;1m0s expect leader;1m0s")]
+    [InlineData("autopilot ServerStabilizationTime=1h", "--kill s1", "10s kill s1;1m0s")]
+    [InlineData("autopilot ServerStabilizationTime=1h", "--add 1", "20s add 1;10m0s")]
+    [InlineData("servers 9", "--upgrade all", "10s upgrade all newer;2m19s")]
     [InlineData("", "--delay s1,s2=150ms", "10s delay s1 s2 150ms;1m0s")]
     [InlineData("", "--delay 20ms --product nomad", "10s delay all 20ms;3m0s")]
     [InlineData(
         "at 5s stop s0;at 9s restart s0;at 12s stop s1;at 14s expect leader;at 55s stop s2", "--spacing 20s",
-        "5s stop s0;9s restart s0;29s stop s1;31s expect leader;1m12s stop s2;1m17s")]
+        "5s stop s0;9s restart s0;29s stop s1;31s expect leader;1m12s stop s2;1m42s")]
     [InlineData("waiting s2;at 10s stop s0 s1", "--spacing 20s", "30s stop s0 s1;1m20s")]
     [InlineData(
         "at 5s stop any 2;at 5s expect leader", "--spacing 20s --one-at-a-time",

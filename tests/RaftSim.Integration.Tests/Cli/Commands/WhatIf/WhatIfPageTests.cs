@@ -23,7 +23,7 @@ public sealed partial class WhatIfPageTests : IDisposable
     [InlineData("q.txt --kill 2 --duration 20s --seeds 1..2 --no-advice", 0, "<i>a")]
     [InlineData("--product nomad --kill 2 --duration 20s --seeds 1..2", 0, "Cost: ")]
     [InlineData("--check-up --servers 1 --seed 1 --no-advice", 1, "The report for each row")]
-    [InlineData("q.txt --check-up --product nomad --duration 15s --seed 1", 1, "Advice: ")]
+    [InlineData("q.txt --check-up --product nomad --duration 15s --seed 1", 1, "This fixes ")]
     public async Task The_page_has_what_the_terminal_prints(string arguments, int exit, string printed)
     {
         await _shell.WriteAsync("# <i>Title</i>;servers <i>a b&amp c;zone east <i>a b&amp;zone west c");

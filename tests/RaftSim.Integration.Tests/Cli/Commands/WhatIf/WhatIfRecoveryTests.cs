@@ -39,7 +39,7 @@ public sealed class WhatIfRecoveryTests : IDisposable
     }
 
     [Theory]
-    [InlineData("raftsim", "raftsim storage recover")]
+    [InlineData("raftsim", "raftsim help lost-quorum")]
     [InlineData("nomad", "raft/peers.json")]
     public async Task Without_a_majority_that_has_its_data_no_start_is_promised(string product, string procedure)
     {
