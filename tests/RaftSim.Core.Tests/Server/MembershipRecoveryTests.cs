@@ -51,15 +51,15 @@ public sealed class MembershipRecoveryTests
     }
 
     [Fact]
-    public void The_listed_servers_are_kept_unchanged()
+    public void The_server_keeps_its_identity_and_becomes_the_only_voter()
     {
-        ConfiguredServer late = Configured(3, Suffrage.NonVoter, addedAt: 2);
+        ConfiguredServer late = Configured(1, Suffrage.NonVoter, addedAt: 2);
         MemoryDisk directory = Folder(
-            5, Entry(1, 1, Configured(1), Configured(2)), Entry(2, 4, Configured(1), Configured(2), late));
+            5, Entry(1, 1, Configured(2), Configured(3)), Entry(2, 4, Configured(2), Configured(3), late));
 
-        MembershipRecovery plan = Plan(directory, out _, 1, 3)!;
+        MembershipRecovery plan = Plan(directory, out _, 1)!;
 
-        Assert.Equal([Configured(1), late with { Suffrage = Suffrage.Voter }], plan.After.Servers.ToArray());
+        Assert.Equal([late with { Suffrage = Suffrage.Voter }], plan.After.Servers.ToArray());
         Assert.Equal((new LogIndex(2), new LogIndex(4)), (plan.BeforeIndex, plan.Index));
         Assert.Equal(new Term(5), plan.TermBefore);
         Assert.InRange(plan.Term.Value, 5UL + (1 << 20), 5UL + (2 << 20));
@@ -67,19 +67,12 @@ public sealed class MembershipRecoveryTests
         Assert.False(plan.IsMajority);
     }
 
-    // A server with a new address keeps its identity and gets that address. For other servers this is impossible,
-    // because the log does not show which one has moved.
     [Fact]
     public void A_server_may_have_moved()
     {
         MemoryDisk directory = Folder(5, Entry(1, 1, Configured(1), Configured(2), Configured(3)));
         MembershipRecovery alone = Plan(directory, out _, 9)!;
         Assert.Equal([Configured(1) with { Address = Address(9) }], alone.After.Servers.ToArray());
-        MembershipRecovery two = Plan(directory, out _, 2, 9)!;
-        Assert.Equal([Configured(1) with { Address = Address(9) }, Configured(2)], two.After.Servers.ToArray());
-        Assert.Null(Plan(directory, out string problem, 1, 9));
-        Assert.Contains("is not in the latest configuration", problem, StringComparison.Ordinal);
-        Assert.Null(Plan(directory, out problem, 8, 9));
     }
 
     // The new term is higher than that of the last entry. That term can be later than the stored one, because
@@ -129,9 +122,9 @@ public sealed class MembershipRecoveryTests
         Assert.Equal(before + 1_000_000_001UL, LogContents.Of(StoredLogs.Read(directory)).State.IndexFloor);
     }
 
-    // Otherwise the other survivors could elect a leader that lacks the raise, or one with the old configuration.
+    // Otherwise it could be elected with the old configuration.
     [Fact]
-    public void A_survivor_with_only_the_first_entry_has_the_raise_and_does_not_campaign()
+    public void A_log_with_only_the_first_entry_has_the_raise_and_does_not_campaign()
     {
         MemoryDisk directory = Folder(2, Entry(1, 1, Configured(1), Configured(2), Configured(3)));
         MembershipRecovery plan = Plan(directory, out _, 1)!;
@@ -144,23 +137,23 @@ public sealed class MembershipRecoveryTests
         Assert.Equal(MonoTime.Never, server.Node.NextDeadline);
     }
 
-    // The plan shows if the listed servers are a majority, which needs no recovery.
+    // It needs no recovery.
     [Fact]
-    public void A_list_with_a_majority_is_recognized()
+    public void A_sole_voter_is_recognized()
     {
-        MemoryDisk directory = Folder(2, Entry(1, 1, Configured(1), Configured(2), Configured(3)));
+        ConfiguredServer replica = Configured(2, Suffrage.NonVoter);
 
-        Assert.True(Plan(directory, out _, 1, 2)!.IsMajority);
-        Assert.False(Plan(directory, out _, 1)!.IsMajority);
+        Assert.True(Plan(Folder(2, Entry(1, 1, Configured(1), replica)), out _, 1)!.IsMajority);
+        Assert.False(Plan(Folder(2, Entry(1, 1, Configured(1), Configured(2))), out _, 1)!.IsMajority);
+        Assert.False(Plan(Folder(2, Entry(1, 1, Configured(1, Suffrage.NonVoter), Configured(2))), out _, 1)!.IsMajority);
     }
 
+    // The recovered log would replace that of a further server, with the writes that only it has.
     [Theory]
-    [InlineData("1 4",
-        "10.0.0.4:1 is not in the latest configuration in its log, at index 1; it lists 10.0.0.1:1, 10.0.0.2:1, 10.0.0.3:1. "
-        + "Omit a server that was removed: it can join after the recovery, with an empty data directory")]
-    [InlineData("2", "must include 10.0.0.1:1, the server that this directory belongs to")]
-    [InlineData("3 2 1", "these are already the voters of the latest configuration in its log, at index 1: "
-        + "there is nothing to recover")]
+    [InlineData("1 2", DataRemedies.ForSeveralSurvivors)]
+    [InlineData("2 9", DataRemedies.ForSeveralSurvivors)]
+    [InlineData("3 2 1", DataRemedies.ForSeveralSurvivors)]
+    [InlineData("2", "names another server: this directory belongs to the one at 10.0.0.1:1")]
     public void A_wrong_list_is_refused(string listed, string rule)
     {
         MemoryDisk directory = Folder(2, Entry(1, 1, Configured(1), Configured(2), Configured(3)));

@@ -10,7 +10,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 public sealed class RecoveryRunTests
 {
     [Fact]
-    public void Survivors_become_a_cluster_again()
+    public void A_survivor_becomes_a_cluster_again()
     {
         SimWorld world = Formed();
         long events = world.Events;
@@ -70,7 +70,7 @@ public sealed class RecoveryRunTests
     }
 
     [Theory]
-    [InlineData("accepts", "is accepted although an address is unknown")]
+    [InlineData("accepts", "is accepted although it keeps a further server")]
     [InlineData("refuses", "is refused: no")]
     [InlineData("keeps all", "the recovery has written")]
     [InlineData("does not vote", "the recovery has gone from term")]

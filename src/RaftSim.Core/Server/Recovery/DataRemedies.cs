@@ -28,6 +28,12 @@ internal static class DataRemedies
         "Skip no command yet: another server may have acknowledged it. First see in raftsim status which servers cannot apply. "
         + $"{Manual}#hung-command, {Help} hung-command";
 
+    /// <summary>Why a recovery keeps no further server. It continues a sentence about the list of servers.</summary>
+    public const string ForSeveralSurvivors =
+        "must list only the server that this directory belongs to, because a recovery would erase the writes that only another "
+        + "listed server has. Recover the server with the longest log alone. Then move the data directories of the others aside, "
+        + $"and let them join it. {Manual}#permanent-loss-of-quorum, {Help} lost-quorum";
+
     private const string Manual = "For the steps, see docs/guides/RECOVERY.md";
     private const string Help = "or run: raftsim help";
     private const string DeleteNothing = "Either may have the data that you need, so delete nothing.";

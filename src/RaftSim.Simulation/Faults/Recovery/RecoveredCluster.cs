@@ -7,37 +7,36 @@ using RaftSim.Simulation.Directories;
 namespace RaftSim.Simulation.Recovery;
 
 /// <summary>
-/// Starts the survivors of a recovery in a separate world. They must commit exactly the recovered log, accept commands again
-/// at higher indexes, admit a lost server only with an empty data directory, and converge on the same state.
+/// Starts a recovered server in a separate world. It must commit exactly the recovered log, accept commands again at higher
+/// indexes, admit a lost server only with an empty data directory, and give that server the same state.
 /// </summary>
 /// <param name="origin">The world that the data directories come from.</param>
 /// <param name="recoveries">The indexes that clients have got after its recoveries.</param>
-/// <param name="survivors">The surviving data directories, the recovered one first.</param>
+/// <param name="survivor">The recovered data directory.</param>
 /// <param name="address">The address of the recovered server.</param>
 /// <param name="random">The source of all random decisions.</param>
 internal sealed class RecoveredCluster(
-    World origin, RecoveredIndexes recoveries, List<OfflineDataDirectory> survivors, ServerAddress address, Prng random)
+    World origin, RecoveredIndexes recoveries, OfflineDataDirectory survivor, ServerAddress address, Prng random)
 {
     private const int RoundsMax = 100;
 
     private static readonly Duration _timeout = Duration.Seconds(30);
 
-    private readonly World _world =
-        Fork(origin, random.NextUInt64(), [.. survivors.Select(static survivor => survivor.Entries)]);
-    private readonly List<int> _running = [.. survivors.Select(static survivor => survivor.Server.Number)];
+    private readonly World _world = Fork(origin, random.NextUInt64(), survivor.Entries);
+    private readonly int _recovered = survivor.Server.Number;
+    private readonly List<int> _running = [survivor.Server.Number];
 
     /// <summary>Runs the forked world. Throws <see cref="ViolationException"/> if an invariant is violated.</summary>
     /// <param name="oldDisk">The data directory with which a lost server returns; <see langword="null"/> for none.</param>
     public void Run(OfflineDataDirectory? oldDisk)
     {
-        string copies = string.Join(", ", _running.Select(static server => $"s{server}"));
-        origin.Log($"copies of {copies} start in another world");
+        origin.Log($"a copy of s{_recovered} starts in another world");
         try
         {
             // Either every server has all others as initial peers, or the lost ones send join requests.
-            bool allArePeers = address == origin.AddressOf(_running[0]) && random.Chance(1, 2);
+            bool allArePeers = address == origin.AddressOf(_recovered) && random.Chance(1, 2);
             Start(allArePeers);
-            _running.ForEach(RequireCommand);
+            RequireCommand(_recovered);
             int[] lost = [.. Enumerable.Range(0, origin.ServerCount).Except(_running)];
             if (oldDisk is not null)
             {
@@ -54,8 +53,8 @@ internal sealed class RecoveredCluster(
         }
         catch (SimulationFailedException)
         {
-            throw new ViolationException(RecoveryRun.Name, $"in copies of {copies}, of which the first was recovered at index "
-                + $"{survivors[0].Last.Index}: {_world.Loop.Violation!.Explanation}");
+            throw new ViolationException(RecoveryRun.Name, $"in a copy of s{_recovered} that was recovered at index "
+                + $"{survivor.Last.Index}: {_world.Loop.Violation!.Explanation}");
         }
 
         origin.Log("the recovered cluster has worked");
@@ -65,16 +64,12 @@ internal sealed class RecoveredCluster(
     private void Start(bool allArePeers)
     {
         int[] all = [.. Enumerable.Range(0, origin.ServerCount)];
-        _world.Addresses.Move(all, [.. all.Select(server => server == _running[0] ? address : origin.AddressOf(server))]);
-        foreach (OfflineDataDirectory survivor in survivors)
-        {
-            Configure(_world.At(survivor.Server.Number), allArePeers ? all : _running, join: []);
-            Install(survivor);
-        }
-
-        _running.ForEach(_world.Restart);
-        Await(() => _world.At(_running[0]).IsObserved, "the recovered server does not start");
-        if (!_world.Status(_running[0]).Configuration.Servers.SequenceEqual(survivors[0].Configuration.Servers))
+        _world.Addresses.Move(all, [.. all.Select(server => server == _recovered ? address : origin.AddressOf(server))]);
+        Configure(_world.At(_recovered), allArePeers ? all : _running, join: []);
+        Install(survivor);
+        _world.Restart(_recovered);
+        Await(() => _world.At(_recovered).IsObserved, "the recovered server does not start");
+        if (!_world.Status(_recovered).Configuration.Servers.SequenceEqual(survivor.Configuration.Servers))
         {
             _world.Fail(RecoveryRun.Name, "the recovered server starts with another configuration");
         }
@@ -82,8 +77,8 @@ internal sealed class RecoveredCluster(
         if (random.Chance(1, 3))
         {
             _world.RunFor(Duration.Milliseconds(1L << (int)random.Below(12)));
-            _running.ForEach(server => _world.Crash(server));
-            _running.ForEach(_world.Restart);
+            _world.Crash(_recovered);
+            _world.Restart(_recovered);
         }
     }
 
@@ -126,7 +121,7 @@ internal sealed class RecoveredCluster(
         RequireFailure(server, new QueryRequest(new byte[1], Stale: false));
         if (random.Chance(1, 2))
         {
-            (int contacted, int other) = random.Chance(1, 2) ? (server, _running[0]) : (_running[0], server);
+            (int contacted, int other) = random.Chance(1, 2) ? (server, _recovered) : (_recovered, server);
             RequireFailure(contacted, new JoinRequest([_world.AddressOf(other)]));
         }
 
@@ -142,7 +137,7 @@ internal sealed class RecoveredCluster(
         _world.Commits.Returned = null;
         RejoinLostServer(server, allArePeers);
 
-        bool IsAdmitted() => _world.Status(_running[0]).Configuration.Contains(copy.Reading.Id);
+        bool IsAdmitted() => _world.Status(_recovered).Configuration.Contains(copy.Reading.Id);
 
         bool IsRefused() => _world.History.Any(
             static one => one.Code is { Action: EventAction.JoinCluster, Reason: ReasonCode.RemovedByRecovery });
@@ -203,7 +198,7 @@ internal sealed class RecoveredCluster(
     private void RequireSameState()
     {
         Await(() => _running.TrueForAll(server => _world.Status(server).Commit == _world.Committed), "a server lacks entries");
-        Await(() => _running.TrueForAll(server => StateOf(server).SequenceEqual(StateOf(_running[0]))), "the states diverge");
+        Await(() => _running.TrueForAll(server => StateOf(server).SequenceEqual(StateOf(_recovered))), "the states diverge");
     }
 
     private ReadOnlySpan<byte> StateOf(int server) => _world.At(server).Apply!.QueryNow(default).Result.GetValueOrDefault().Span;
@@ -229,8 +224,8 @@ internal sealed class RecoveredCluster(
     }
 
     // Creates a fault-free world like the original, whose servers are down and have empty disks. It checks only elections, and
-    // that commits match the first of the given logs up to its last index.
-    private static World Fork(World origin, ulong seed, IReadOnlyList<List<LogEntry>> logs)
+    // that commits match the given log up to its last index.
+    private static World Fork(World origin, ulong seed, List<LogEntry> log)
     {
         World fork = new(seed, origin.ServerCount, new SimOptions
         {
@@ -244,10 +239,10 @@ internal sealed class RecoveredCluster(
         Array.ForEach(fork.Servers, server => fork.Processes.Wipe(server.Number));
         fork.Tracer.Trace = origin.Trace;
         fork.Loop.IsCancelled = origin.Loop.IsCancelled;
-        ReplicaLog[] replicas = [.. logs.Select(log => MakeKnown(fork, log))];
-        RaftStatus committed = SharedStatus.Unknown.Value with { Commit = replicas[0].LastIndex };
+        ReplicaLog replica = MakeKnown(fork, log);
+        RaftStatus committed = SharedStatus.Unknown.Value with { Commit = replica.LastIndex };
         fork.Commits.Record(
-            new(0, 0, default, SharedStatus.Unknown.Value, committed, RaftChanges.Commit, replicas[0], committed.Commit.Next));
+            new(0, 0, default, SharedStatus.Unknown.Value, committed, RaftChanges.Commit, replica, committed.Commit.Next));
         return fork;
     }
 

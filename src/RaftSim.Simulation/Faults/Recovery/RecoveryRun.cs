@@ -30,7 +30,7 @@ internal sealed class RecoveryRun(World world, RecoveredIndexes recoveries, Draw
         Storage.LogReading reading, IReadOnlyList<ServerAddress> addresses, WallTime now, Prng prng, out string problem);
 
     /// <summary>
-    /// Recovers from a subset of the given servers, preferring the first ones. Returns false if there is nothing to recover.
+    /// Recovers the one of the given servers that has the longest log. Returns false if there is nothing to recover.
     /// Throws <see cref="ViolationException"/> if an invariant is violated.
     /// </summary>
     public bool TryRun(IEnumerable<int> servers)
@@ -38,13 +38,14 @@ internal sealed class RecoveryRun(World world, RecoveredIndexes recoveries, Draw
         try
         {
             recoveries.BeginRecovery();
-            List<OfflineDataDirectory> survivors = ChooseSurvivors(servers);
-            if (survivors.Count == 0 || !TryRecover(survivors, out ServerAddress address))
+            OfflineDataDirectory? survivor =
+                UsableCopies(servers.Select(world.At), _random).MaxBy(static copy => (copy.Last.Term, copy.Last.Index));
+            if (survivor is null || !TryRecover(survivor, out ServerAddress address))
             {
                 return false;
             }
 
-            new RecoveredCluster(world, recoveries, survivors, address, _random).Run(ChooseOldDisk(survivors));
+            new RecoveredCluster(world, recoveries, survivor, address, _random).Run(ChooseOldDisk(survivor));
             return true;
         }
         catch (Exception exception)
@@ -63,45 +64,20 @@ internal sealed class RecoveryRun(World world, RecoveredIndexes recoveries, Draw
         }
     }
 
-    private static bool IsMajority(Configuration configuration, List<OfflineDataDirectory> copies) =>
-        configuration.Servers.ToArray()
-            .Count(member => member.Suffrage == Suffrage.Voter && copies.Exists(copy => copy.Matches(member)))
-            >= ReferenceRules.Majority(configuration.VoterCount);
+    private static bool IsSoleVoter(OfflineDataDirectory copy) =>
+        copy.Configuration.Servers.ToArray().Where(static member => member.Suffrage == Suffrage.Voter).ToArray() is [var voter]
+        && copy.Matches(voter);
 
     private static string Describe(IEnumerable<ConfiguredServer> members) =>
         string.Join(", ", members.Select(static member => $"{member.Id} at {member.Address} as {member.Suffrage}"));
 
-    // Returns the data directories that the operator keeps, the most up-to-date log first. Servers that could elect a leader
-    // need no recovery. The tool cannot know about a state that is ahead of that log, or about another server's new address, so
-    // such servers are excluded.
-    private List<OfflineDataDirectory> ChooseSurvivors(IEnumerable<int> servers)
-    {
-        List<OfflineDataDirectory> copies =
-        [
-            .. servers.Select(world.At)
-                .Where(server => world.IsPresent(server.Number) && server.PendingLoss == PendingDiskLoss.None)
-                .Select(server => new OfflineDataDirectory(server, world.Commits, _random)).Where(CheckUsable),
-        ];
-        while (copies.Count > 1 && copies.Exists(copy => IsMajority(copy.Configuration, copies)))
-        {
-            copies.RemoveAt(copies.Count - 1);
-        }
-
-        if (copies.MaxBy(static copy => (copy.Last.Term, copy.Last.Index)) is not { } freshest)
-        {
-            return [];
-        }
-
-        return [freshest, .. copies.Where(copy => copy != freshest && freshest.Covers(copy) && HasKnownAddress(copy))];
-
-        bool HasKnownAddress(OfflineDataDirectory copy) =>
-            freshest.Configuration.TryFind(copy.Reading.Id, out ConfiguredServer member)
-            && copy.Matches(member) && member.Address == copy.Server.Options.Address;
-    }
+    private IEnumerable<OfflineDataDirectory> UsableCopies(IEnumerable<SimServer> servers, Prng random) => servers
+        .Where(server => world.IsPresent(server.Number) && server.PendingLoss == PendingDiskLoss.None)
+        .Select(server => new OfflineDataDirectory(server, world.Commits, random)).Where(CheckUsable);
 
     // Returns the data directory with which a lost server returns, if any. One that has committed dropped entries is preferred.
     // A sole voter is excluded, because it would continue as a cluster of its own.
-    private OfflineDataDirectory? ChooseOldDisk(List<OfflineDataDirectory> survivors)
+    private OfflineDataDirectory? ChooseOldDisk(OfflineDataDirectory survivor)
     {
         if (!draw.PerMille(ReturnKey.HasOldDisk, 600))
         {
@@ -111,13 +87,11 @@ internal sealed class RecoveryRun(World world, RecoveredIndexes recoveries, Draw
         Prng random = draw.At(ReturnKey.Copies).Stream();
         List<OfflineDataDirectory> lost =
         [
-            .. world.Servers.Except(survivors.Select(static survivor => survivor.Server))
-                .Where(server => world.IsPresent(server.Number) && server.PendingLoss == PendingDiskLoss.None)
-                .Select(server => new OfflineDataDirectory(server, world.Commits, random)).Where(CheckUsable)
-                .Where(copy => copy.Reading.State.Cluster == survivors[0].Reading.State.Cluster)
-                .Where(static copy => copy.Entries.Count > 0 && !IsMajority(copy.Configuration, [copy])),
+            .. UsableCopies(world.Servers.Where(server => server != survivor.Server), random)
+                .Where(copy => copy.Reading.State.Cluster == survivor.Reading.State.Cluster)
+                .Where(static copy => copy.Entries.Count > 0 && !IsSoleVoter(copy)),
         ];
-        return lost.Find(copy => !survivors[0].Covers(copy)) ?? lost.ElementAtOrDefault(draw.Below(ReturnKey.Server, lost.Count));
+        return lost.Find(copy => !survivor.Covers(copy)) ?? lost.ElementAtOrDefault(draw.Below(ReturnKey.Server, lost.Count));
     }
 
     // Also checks the output of `raftsim storage inspect`, on which the operator bases the choice.
@@ -144,54 +118,48 @@ internal sealed class RecoveryRun(World world, RecoveredIndexes recoveries, Draw
         int Count(EntryKind kind) => copy.IsLogSuperseded ? 0 : copy.Reading.State.Entries.Count(entry => entry.Kind == kind);
     }
 
-    private bool TryRecover(List<OfflineDataDirectory> survivors, out ServerAddress address)
+    private bool TryRecover(OfflineDataDirectory copy, out ServerAddress address)
     {
-        OfflineDataDirectory copy = survivors[0];
         world.Log($"an operator tries a recovery on a copy of the directory of s{copy.Server.Number}");
         ConfiguredServer[] before = copy.Configuration.Servers.ToArray();
-        ServerAddress[] others = [.. survivors.Skip(1).Select(static other => other.Server.Options.Address)];
         address = copy.Server.Options.Address;
         if (!Array.Exists(before, copy.Matches))
         {
-            RequireRejection(copy, [address, .. others], "its server is not a member");
+            RequireRejection(copy, [address], "its server is not a member");
             return false;
         }
 
-        ServerAddress knownAddress = Array.Find(before, copy.Matches).Address;
-        RequireRejection(copy, [knownAddress, _unknownAddress], "an address is unknown");
-        RequireRejection(
-            copy, [.. before.Where(member => !copy.Matches(member)).Select(member => member.Address)], "its server is left out");
-        bool moves = address != knownAddress || _random.Chance(1, 4);
-        ServerAddress newAddress = moves ? _unknownAddress : knownAddress;
-        address = newAddress;
-        ConfiguredServer[] after =
-        [
-            .. before.Where(member => survivors.Exists(survivor => survivor.Matches(member)))
-                .Select(member =>
-                    member with { Suffrage = Suffrage.Voter, Address = copy.Matches(member) ? newAddress : member.Address }),
-        ];
-        ServerAddress[] addresses = [.. others, newAddress];
+        ConfiguredServer self = Array.Find(before, copy.Matches);
+        RequireRejection(copy, [self.Address, _unknownAddress], "it keeps a further server");
+        foreach (ConfiguredServer other in before.Where(member => member.Address != self.Address))
+        {
+            RequireRejection(copy, [self.Address, other.Address], "it keeps a further server");
+            RequireRejection(copy, [other.Address], "its server is left out");
+        }
+
+        bool moves = address != self.Address || _random.Chance(1, 4);
+        address = moves ? _unknownAddress : self.Address;
+        ConfiguredServer[] after = [self with { Suffrage = Suffrage.Voter, Address = address }];
         bool isNeeded = !before.SequenceEqual(after);
         if (isNeeded)
         {
-            Write(survivors, addresses, after);
+            Write(copy, address, after);
         }
 
-        RequireRejection(copy, addresses, "these are the voters already");
+        RequireRejection(copy, [address], "it is the only server already");
         return isNeeded;
     }
 
     // In half of all attempts the power may fail midway, and the operator retries the command.
-    private void Write(List<OfflineDataDirectory> survivors, ServerAddress[] addresses, ConfiguredServer[] after)
+    private void Write(OfflineDataDirectory copy, ServerAddress address, ConfiguredServer[] after)
     {
-        OfflineDataDirectory copy = survivors[0];
         List<LogEntry> original = copy.Entries;
         Term stored = copy.Reading.State.HardState.Term;
         while (copy.Entries.Count == original.Count)
         {
-            MembershipRecovery? plan = Plan(copy.Reading, addresses, Date, _random, out string problem);
-            Require(plan is not null, copy, $"a recovery with {string.Join(", ", addresses)} is refused: {problem}");
-            Require(plan!.IsMajority == IsMajority(copy.Configuration, survivors), copy, "the plan's majority flag is wrong");
+            MembershipRecovery? plan = Plan(copy.Reading, [address], Date, _random, out string problem);
+            Require(plan is not null, copy, $"a recovery with {address} is refused: {problem}");
+            Require(plan!.IsMajority == IsSoleVoter(copy), copy, "the plan's majority flag is wrong");
             int operations = 1 + (int)_random.Below(8 + (3 * (ulong)copy.Disk.Files.Count));
             bool isDone = copy.Append(plan.Batch, _random.Chance(1, 2) ? operations : int.MaxValue);
             Require(copy.Reading.Damage is null, copy, $"the recovery has left corruption: {copy.Reading.Damage}");

@@ -396,6 +396,18 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
             (await InProcess.EndAsync(0, _directory.Path, null, ["storage", command, "--data-dir", server, .. more])).Out;
     }
 
+    // Release 0.14.0 has recovered s1 with s2 in its --peers, and neither has started since.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Two_survivors_of_a_stored_recovery_continue(string engine)
+    {
+        await Archives.ExtractStoredAsync($"two-survivors-{engine}.tar.gz", _directory.Path);
+        await StartAsync(engine, servers: 2);
+        await using ApiServer api = await ApiServer.StartAsync(_servers[1]);
+
+        Assert.Equal(["app/db", "app/large", "app/late", "jobs/nightly"], await PathsAsync(api));
+    }
+
     private static IEnumerable<string> Strings(JsonNode? array, string? field = null) =>
         array!.AsArray().Select(item => $"{(field is null ? item : item![field])}");
 

@@ -80,10 +80,9 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
 
         (string text, string error) = await InProcess.EndAsync(
             1, Data, static terminal => terminal with { In = new StringReader("yes\n") },
-            "storage", "recover", "--data-dir", Data, "--peers", string.Join(',', _addresses[..2]));
+            "storage", "recover", "--data-dir", Data, "--peers", _addresses[0]);
 
-        Assert.Contains("note: these servers are a majority of the voters: ", text, StringComparison.Ordinal);
-        Assert.Contains("note: the engine dotnext never replaces entries", text, StringComparison.Ordinal);
+        Assert.Contains("Risks:", text, StringComparison.Ordinal);
         Assert.Equal($"error: the answer is not {_before["Server"]}: nothing was changed\n", error);
         Assert.Equal(before, StoredDirectory.Fingerprint(Data));
     }
@@ -107,7 +106,7 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         files.WriteEntries(Last + 2, Last + 2, term, entries[1]);
         files.SetCheckpoint(Last, Last + durableEntries);
 
-        Assert.DoesNotContain("are a majority", await RecoverAsync(_addresses[0]), StringComparison.Ordinal);
+        Assert.DoesNotContain("is the only voter", await RecoverAsync(_addresses[0]), StringComparison.Ordinal);
 
         RequireMembers(Last + durableEntries + 2, _addresses[0]);
         await RequireClusterAsync(_addresses[0]);
@@ -170,23 +169,23 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         await RequireClusterAsync("127.0.0.1:24131");
     }
 
-    // The other survivor gives its vote only after it has learned the new members, which must be committed for that.
-    [Fact]
-    public async Task A_server_that_is_no_member_is_recovered_with_one_other_but_not_with_two()
+    // DotNext would never let it campaign otherwise.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_members_are_committed_for_a_server_that_is_no_voter(bool isProvisional)
     {
-        SaveMembers("s1", Last, _addresses[1..]);
-        SaveMembers("s2", Last, _addresses[1..]);
-        Assert.EndsWith(
-            $"with the engine dotnext, must list at most two servers, because server {_before["Server"]} is not a voter; "
-            + "the others can join afterwards with empty directories",
-            await RefuseAsync(_addresses),
-            StringComparison.Ordinal);
+        SaveMembers("s1", isProvisional ? MemberStore.Provisional : Last, isProvisional ? _addresses[..1] : _addresses[1..]);
 
-        await RecoverAsync(_addresses[..2]);
+        Assert.DoesNotContain("is the only voter", await RecoverAsync(_addresses[0]), StringComparison.Ordinal);
 
         Assert.Equal((Last + 2, Last + 3), CommitAndLast());
-        await RequireClusterAsync(_addresses[..2]);
+        await RequireClusterAsync(_addresses[0]);
     }
+
+    [Fact]
+    public async Task A_further_server_is_refused() =>
+        Assert.EndsWith(DataRemedies.ForSeveralSurvivors, await RefuseAsync(_addresses[..2]), StringComparison.Ordinal);
 
     // The others have the members from before the promotion of s1, or members from an entry beyond its log, with or without s1.
     [Theory]
@@ -196,14 +195,15 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
     [InlineData(3, 100, false)]
     [InlineData(2, 100, true)]
     [InlineData(3, 100, true)]
-    public async Task Survivors_with_other_members_elect_the_recovered_server(int survivors, int beyondLog, bool knowsRecovered)
+    public async Task Survivors_of_an_earlier_release_with_other_members_elect_the_recovered_server(
+        int survivors, int beyondLog, bool knowsRecovered)
     {
         string[] lost = ["127.0.0.1:24131", "127.0.0.1:24141", "127.0.0.1:24151", "127.0.0.1:24161"];
         SaveMembers("s1", Last, [.. _addresses, .. lost]);
         SaveMembers("s2", Last + beyondLog, [.. _addresses[(knowsRecovered ? 0 : 1)..], .. lost]);
         SaveMembers("s3", Last + beyondLog, [.. _addresses[(knowsRecovered ? 0 : 1)..], .. lost]);
 
-        await RecoverAsync(_addresses[..survivors]);
+        SeveralSurvivors.Recover(Data, _addresses[..survivors]);
 
         await RequireClusterAsync(_addresses[..survivors]);
 
@@ -223,46 +223,16 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         }
     }
 
-    // Survivors of release 0.3.0 would adopt committed members, and could then elect a server that lacks this log.
-    [Fact]
-    public async Task A_recovery_with_three_survivors_commits_nothing()
-    {
-        long commit = CommitAndLast().Commit;
-        SaveMembers("s1", Last, [.. _addresses, "127.0.0.1:24131"]);
-
-        await RecoverAsync(_addresses);
-
-        Assert.Equal((commit, Last + 3), CommitAndLast());
-    }
-
     [Theory]
-    [InlineData(new[] { 0, 1, 2 }, true)]
-    [InlineData(new[] { 0, 1, 2, 3 }, false)]
-    [InlineData(new[] { 0, 2, 3 }, false)]
-    public async Task Two_survivors_are_a_majority_only_if_they_are_more_than_half_of_the_members(int[] members, bool expected)
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    public async Task Only_a_sole_member_needs_no_recovery(int members, bool expected)
     {
-        SaveMembers("s1", Last, [.. members.Select(static member => _addresses.ElementAtOrDefault(member) ?? "127.0.0.1:24131")]);
+        SaveMembers("s1", Last, _addresses[..members]);
 
-        string text = await RecoverAsync(_addresses[..2]);
+        string text = await RecoverAsync(_addresses[0]);
 
-        Assert.Equal(expected, text.Contains("are a majority", StringComparison.Ordinal));
-        Assert.Equal((Last + 2, Last + 3), CommitAndLast());
-    }
-
-    // The others could not reach it, because they use their committed configurations.
-    [Fact]
-    public async Task A_server_at_a_new_address_is_not_recovered_with_two_others() => Assert.Contains(
-        $"because the committed configuration does not have server {_before["Server"]} at 127.0.0.1:24131",
-        await RefuseAsync("127.0.0.1:24131", _addresses[1], _addresses[2]),
-        StringComparison.Ordinal);
-
-    [Fact]
-    public async Task Provisional_members_do_not_count_as_voters()
-    {
-        SaveMembers("s1", MemberStore.Provisional, _addresses[..2]);
-
-        Assert.Contains("is not a voter", await RefuseAsync(_addresses), StringComparison.Ordinal);
-        Assert.DoesNotContain("are a majority", await RecoverAsync(_addresses[..2]), StringComparison.Ordinal);
+        Assert.Equal(expected, text.Contains("is the only voter", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -313,8 +283,8 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
     private async Task<JsonNode> InspectAsync(params string[] more) => JsonNode.Parse(
         (await InProcess.EndAsync(0, Data, null, ["storage", "inspect", "--json", "--data-dir", Data, .. more])).Out)!;
 
-    private async Task<string> RecoverAsync(params string[] peers) => (await InProcess.EndAsync(
-        0, Data, null, "storage", "recover", "--data-dir", Data, "--yes", "--peers", string.Join(',', peers))).Out;
+    private async Task<string> RecoverAsync(string address) => (await InProcess.EndAsync(
+        0, Data, null, "storage", "recover", "--data-dir", Data, "--yes", "--peers", address)).Out;
 
     private async Task<string> RefuseAsync(params string[] peers)
     {

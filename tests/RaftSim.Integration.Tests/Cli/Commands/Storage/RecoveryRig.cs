@@ -117,13 +117,13 @@ internal sealed class RecoveryRig : IAsyncDisposable
         await Task.WhenAll(others.Select(static other => other.KillAsync())).DefaultTimeout();
     }
 
-    /// <summary>Runs <c>raftsim storage recover</c> on the directory of the first of the remaining servers.</summary>
-    public Task RecoverAsync(params string[] remaining)
-    {
-        string peers = string.Join(',', remaining.Select(static name => $"{name}={AddressOf(name)}"));
-        return InProcess.EndAsync(
-            0, _directory.Path, null, "storage", "recover", "--data-dir", remaining[0], "--peers", peers, "--yes");
-    }
+    /// <summary>Runs <c>raftsim storage recover</c> on a server's directory.</summary>
+    public Task RecoverAsync(string name) => InProcess.EndAsync(
+        0, _directory.Path, null, "storage", "recover", "--data-dir", name, "--peers", $"{name}={AddressOf(name)}", "--yes");
+
+    /// <summary>Recovers the first of several servers with the others, as releases up to 0.14.0 could.</summary>
+    public void RecoverSeveral(params string[] names) => SeveralSurvivors.Recover(
+        Path.Combine(_directory.Path, names[0]), [.. names.Select(static name => $"{AddressOf(name)}")]);
 
     /// <summary>Starts a server with all initial peers.</summary>
     public Task<ServerHost> StartWithOldCommandAsync(string name) => StartAsync(_cluster, name, _initialPeers);

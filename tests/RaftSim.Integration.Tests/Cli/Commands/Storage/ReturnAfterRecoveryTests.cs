@@ -105,7 +105,7 @@ public sealed class ReturnAfterRecoveryTests
         await RequireWritesBesideAsync(rig, await rig.StartRecoveredAsync(way), lost);
     }
 
-    // The operator has recovered the shorter of two logs. The other survivor is a voter, without which nothing commits.
+    // Release 0.14.0 has recovered the shorter of two logs. The other survivor is a voter, without which nothing commits.
     [Theory]
     [InlineData(Engines.Builtin, Compacted.Others, InMemory)]
     [InlineData(Engines.DotNext, Compacted.None, InMemory)]
@@ -157,7 +157,7 @@ public sealed class ReturnAfterRecoveryTests
         await using RecoveryRig rig = new(engine, Compacted.None);
         ServerHost[] servers = await rig.FormAsync(6);
         await Task.WhenAll(servers.Select(static server => server.KillAsync())).DefaultTimeout();
-        await rig.RecoverAsync(RecoveryRig.Recovered, "s2", "s3");
+        rig.RecoverSeveral(RecoveryRig.Recovered, "s2", "s3");
         Func<int> toSurvivor = rig.CountRaftMessagesTo("s2");
         Func<int> toRemoved = rig.CountRaftMessagesTo("s4");
 
@@ -226,7 +226,7 @@ public sealed class ReturnAfterRecoveryTests
     private static async Task<(ServerHost Recovered, ServerHost Survivor)> RecoverShorterLogAsync(RecoveryRig rig)
     {
         await rig.LoseMajorityAsync(servers: 4, Longer);
-        await rig.RecoverAsync(RecoveryRig.Recovered, "s2");
+        rig.RecoverSeveral(RecoveryRig.Recovered, "s2");
         return (await rig.StartWithOldCommandAsync(RecoveryRig.Recovered), await rig.StartWithOldCommandAsync("s2"));
     }
 

@@ -38,7 +38,7 @@ public sealed class StorageRecoverClusterTests : IDisposable
         Directory.Delete(DirectoryOf(dead), recursive: true);
         await StuckAsync(cluster, survivor);
         await survivor.StopAsync().DefaultTimeout();
-        await RecoverAsync(survivor, survivor);
+        await RecoverAsync(survivor);
 
         await survivor.StartAsync().DefaultTimeout();
         Assert.Equal(1, (await cluster.StabilizeAsync()).Leader.Status.Configuration.VoterCount);
@@ -53,12 +53,11 @@ public sealed class StorageRecoverClusterTests : IDisposable
         await RequireWritesAsync(cluster);
     }
 
-    // Five servers, three dead for good: of the two others the one with the longer log is recovered with both;
-    // they lead, an entry that the dead never acknowledged is committed, and the dead join as new servers and are
-    // promoted.
+    // Five servers, three dead for good: of the two others the one with the longer log is recovered. It leads, an entry that the
+    // dead never acknowledged is committed, and all others join as new servers and are promoted.
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task The_survivors_of_five_continue_and_three_new_servers_join_them(string engine)
+    public async Task The_longest_log_of_five_continues_and_the_others_join_it(string engine)
     {
         await using LocalCluster cluster = await StartAsync(5, engine);
         await WriteAsync(cluster.Servers[0], 4_711);
@@ -82,15 +81,17 @@ public sealed class StorageRecoverClusterTests : IDisposable
         ulong trailing = engine == Engines.Builtin
             ? 99
             : (await InspectAsync(longest)).GetProperty("AutopilotIfAllApplied").GetProperty("MaxTrailingLogs").GetUInt64();
-        await RecoverAsync(longest, leader, other);
+        await RecoverAsync(longest);
 
-        await Task.WhenAll(leader.StartAsync(), other.StartAsync()).DefaultTimeout();
-        Assert.Equal(2, (await cluster.StabilizeAsync()).Leader.Status.Configuration.VoterCount);
-        AutopilotConfigReply after = await ConfigurationAsync(other);
+        await longest.StartAsync().DefaultTimeout();
+        Assert.Equal(1, (await cluster.StabilizeAsync()).Leader.Status.Configuration.VoterCount);
+        AutopilotConfigReply after = await ConfigurationAsync(longest);
         Assert.Equal(trailing, after.Config.MaxTrailingLogs);
 
-        await Task.WhenAll(dead.Select(server => server.StartAsync())).DefaultTimeout();
-        AutopilotState whole = await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 5 });
+        LocalServer shorter = longest == leader ? other : leader;
+        Directory.Move(DirectoryOf(shorter), DirectoryOf(shorter) + ".old");
+        await Task.WhenAll(dead.Append(shorter).Select(server => server.StartAsync())).DefaultTimeout();
+        AutopilotState whole = await TestBed.HealthAsync(longest, state => state is { Healthy: true, Voters.Count: 5 });
         Assert.Equal(2, whole.FailureTolerance);
         Assert.Equal(after, await ConfigurationAsync(dead[0]));
         await RequireWritesAsync(cluster);
@@ -99,7 +100,7 @@ public sealed class StorageRecoverClusterTests : IDisposable
     // The recovered server needs only one more vote. The third survivor starts later, and learns the membership from the log.
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task Three_survivors_of_six_continue(string engine)
+    public async Task Three_survivors_that_an_earlier_release_has_kept_continue(string engine)
     {
         await using LocalCluster cluster = await StartAsync(6, engine);
         await TestBed.AddAsync(cluster.Servers[0], Writes);
@@ -107,7 +108,7 @@ public sealed class StorageRecoverClusterTests : IDisposable
         (ulong, ulong)[] ends = await Task.WhenAll(cluster.Servers.Take(3).Select(EndOfLogAsync));
         LocalServer[] survivors =
             [.. cluster.Servers.Zip(ends).OrderByDescending(static one => one.Second).Select(static one => one.First)];
-        await RecoverAsync(survivors[0], survivors);
+        SeveralSurvivors.Recover(DirectoryOf(survivors[0]), [.. survivors.Select(static one => one.Address.Value)]);
 
         await Task.WhenAll(survivors[0].StartAsync(), survivors[1].StartAsync()).DefaultTimeout();
         await cluster.WaitForLeaderAsync().DefaultTimeout();
@@ -180,12 +181,11 @@ public sealed class StorageRecoverClusterTests : IDisposable
         return JsonSerializer.Deserialize<JsonElement>(text);
     }
 
-    private async Task RecoverAsync(LocalServer on, params LocalServer[] peers)
+    private async Task RecoverAsync(LocalServer on)
     {
-        string list = string.Join(',', peers.Select(peer => $"{peer.Name}={peer.Address}"));
         await InProcess.EndAsync(
             0, _directory.Path, terminal => terminal with { In = new StringReader(on.Status.Id.Value + "\n") },
-            "storage", "recover", "--data-dir", DirectoryOf(on), "--peers", list);
+            "storage", "recover", "--data-dir", DirectoryOf(on), "--peers", $"{on.Name}={on.Address}");
         await InProcess.EndAsync(0, _directory.Path, null, "storage", "verify", "--data-dir", DirectoryOf(on));
     }
 }

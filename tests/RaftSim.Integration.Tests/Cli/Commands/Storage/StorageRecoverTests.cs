@@ -2,6 +2,7 @@ using System.Text.Json;
 using Microsoft.Extensions.Time.Testing;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
+using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -73,14 +74,14 @@ public sealed class StorageRecoverTests : IDisposable
     {
         StoredDirectory.Overwrite(_data, StoredDirectory.Third, 21_184, "RSF1 torn"u8);
 
-        (string text, _) = await RecoverAsync(0, "", "10.0.0.1:1,x=10.0.0.3:1", "--yes");
+        (string text, _) = await RecoverAsync(0, "", "10.0.0.1:1", "--yes");
 
         Assert.Contains("Risks:", text, StringComparison.Ordinal);
         Assert.Contains($"note: {StoredDirectory.Third}, offset 21184: ", text, StringComparison.Ordinal);
         Assert.DoesNotContain("Type the server's id", text, StringComparison.Ordinal);
         JsonElement servers = (await InspectAsync()).GetProperty("Configuration").GetProperty("Servers");
         Assert.Equal(
-            ["server-1 True 1", "server-3 True 5"],
+            ["server-1 True 1"],
             servers.EnumerateArray().Select(server =>
                 $"{server.GetProperty("ID")} {server.GetProperty("Voter")} {server.GetProperty("AddedAt")}"));
     }
@@ -117,34 +118,33 @@ public sealed class StorageRecoverTests : IDisposable
     }
 
     [Fact]
-    public async Task A_majority_gets_a_note_that_it_needs_no_recovery()
+    public async Task The_only_voter_gets_a_note_that_it_needs_no_recovery()
     {
-        (string text, _) = await RecoverAsync(1, "", "10.0.0.1:1,10.0.0.2:1");
+        const string Note = "note: this server is the only voter, ";
 
-        Assert.Contains("note: these servers are a majority of the voters: ", text, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task Servers_are_listed_by_name_or_id()
-    {
-        await RecoverAsync(0, "", "s1, server-3", "--yes");
-
-        JsonElement servers = (await InspectAsync()).GetProperty("Configuration").GetProperty("Servers");
-        Assert.Equal(["server-1", "server-3"], servers.EnumerateArray().Select(static one => one.GetProperty("ID").GetString()));
+        Assert.DoesNotContain(Note, (await RecoverAsync(0, "", "10.0.0.1:1", "--yes")).Out, StringComparison.Ordinal);
+        Assert.Contains(Note, (await RecoverAsync(1, "", "10.0.0.9:1")).Out, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("10.0.0.1:1,10.0.0.9:1",
-        "10.0.0.9:1 is not in the latest configuration in its log, at index 5; it lists 10.0.0.1:1, 10.0.0.2:1, 10.0.0.3:1. "
-        + "Omit a server that was removed: it can join after the recovery, with an empty data directory")]
-    [InlineData("10.0.0.2:1", "must include 10.0.0.1:1, the server that this directory belongs to")]
-    [InlineData("a=10.0.0.1:1,b=10.0.0.1:1", "must not list b=10.0.0.1:1 twice")]
-    [InlineData("a=10.0.0.1:1,a=10.0.0.2:1", "must not list a=10.0.0.2:1 twice")]
+    [InlineData("s1")]
+    [InlineData(" server-1")]
+    public async Task The_server_is_given_by_name_or_id(string peers)
+    {
+        await RecoverAsync(0, "", peers, "--yes");
+
+        JsonElement servers = (await InspectAsync()).GetProperty("Configuration").GetProperty("Servers");
+        Assert.Equal(["server-1"], servers.EnumerateArray().Select(static one => one.GetProperty("ID").GetString()));
+    }
+
+    [Theory]
+    [InlineData("10.0.0.1:1,10.0.0.2:1", DataRemedies.ForSeveralSurvivors)]
+    [InlineData("s1,s2", DataRemedies.ForSeveralSurvivors)]
+    [InlineData("10.0.0.2:1", "names another server: this directory belongs to the one at 10.0.0.1:1")]
+    [InlineData("server-2", "names another server: this directory belongs to the one at 10.0.0.1:1")]
     [InlineData("a=server-1", "\"a=server-1\" must be NAME=IP:PORT or IP:PORT")]
-    [InlineData("server-2", "must include 10.0.0.1:1, the server that this directory belongs to")]
-    [InlineData("s1,s2", "\"s2\": no such server; the servers are server-1 at 10.0.0.1:1, server-2 at 10.0.0.2:1, "
+    [InlineData("s2", "\"s2\": no such server; the servers are server-1 at 10.0.0.1:1, server-2 at 10.0.0.2:1, "
         + "server-3 at 10.0.0.3:1; the log does not have all names, but NAME=IP:PORT always works")]
-    [InlineData("10.0.0.1:1,", "\"\" must be NAME=IP:PORT or IP:PORT")]
     public async Task A_wrong_list_of_peers_is_reported_in_one_line(string peers, string rule)
     {
         string before = StoredDirectory.Fingerprint(_data);
@@ -160,8 +160,8 @@ public sealed class StorageRecoverTests : IDisposable
         await RecoverAsync(0, "", "10.0.0.1:1", "--yes");
 
         Assert.Equal(
-            "error: --peers \"10.0.0.1:1\": these are already the voters of the latest configuration in its log, at index 14: "
-            + "there is nothing to recover",
+            "error: --peers \"10.0.0.1:1\": this is already the only server of the latest configuration in its log, at "
+            + "index 14: there is nothing to recover",
             await InProcess.FailAsync(
                 _directory.Path, null, "storage", "recover", "--data-dir", _data, "--yes", "--peers", "10.0.0.1:1"));
     }
