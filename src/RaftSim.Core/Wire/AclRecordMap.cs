@@ -50,6 +50,12 @@ internal static class AclRecordMap
             IndexFloor = new(reply.IndexFloor),
         };
 
+    public static Proto.TokenChanges? To(TokenChanges? changes) =>
+        changes is null ? null : new() { Dropped = { changes.Dropped.Select(To) }, Revived = { changes.Revived } };
+
+    public static TokenChanges? From(Proto.TokenChanges? changes) =>
+        changes is null ? null : new([.. changes.Dropped.Select(From)], [.. changes.Revived]);
+
     private static ReadOnlyMemory<byte>? ValueOf(Proto.RecordWrite write) =>
         write.HasValue ? write.Value.Memory : default(ReadOnlyMemory<byte>?);
 

@@ -116,8 +116,14 @@ internal static class RequestMap
     [
         Reply<CommandReply>(
             ReplyCase.Applied,
-            (applied, wire) => wire.Applied = new() { Index = applied.Index.Value, Result = Wrap(applied.Result) },
-            wire => new(new(wire.Applied.Index), wire.Applied.Result.Memory)),
+            (applied, wire) => wire.Applied = new()
+            {
+                Index = applied.Index.Value, Result = Wrap(applied.Result), TokenChanges = AclRecordMap.To(applied.TokenChanges),
+            },
+            wire => new(new(wire.Applied.Index), wire.Applied.Result.Memory)
+            {
+                TokenChanges = AclRecordMap.From(wire.Applied.TokenChanges),
+            }),
         Reply<QueryReply>(
             ReplyCase.Queried,
             (reply, wire) => wire.Queried =

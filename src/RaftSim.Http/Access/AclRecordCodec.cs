@@ -70,7 +70,7 @@ internal static class AclRecordCodec
     public const string PolicyPrefix = Prefix + "policy/";
 
     /// <summary>The prefix of a token's accessor.</summary>
-    public const string TokenPrefix = Prefix + "token/";
+    public const string TokenPrefix = ClusterRecord.TokenPrefix;
 
     /// <summary>
     /// An empty record that is written whenever a policy is deleted, so that deletions advance the index of the policy list.

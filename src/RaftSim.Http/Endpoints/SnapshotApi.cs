@@ -110,23 +110,31 @@ internal sealed class SnapshotApi(ApiPipeline api)
             return failure;
         }
 
+        // An upload may take any time, in which its token can be deleted.
+        if ((await api.RequestOfAsync(context, request.Server).ConfigureAwait(false)).Denial is { } denial)
+        {
+            return denial;
+        }
+
+        string caller = api.Access.Identify(context).Token is { CreateIndex.Value: > 0 } stored ? stored.Name : "";
         CancellationToken aborted = context.RequestAborted;
         if (!AcceptsFrames(request))
         {
-            return await RestoreStateAsync(request, meta, archive, null).ConfigureAwait(false)
-                ?? ApiResult.Empty(StatusCodes.Status200OK);
+            return await RestoreStateAsync(request, meta, archive, caller, null).ConfigureAwait(false);
         }
 
         return FramedResponse(async frames =>
         {
-            ApiResult? rejected = await RestoreStateAsync(
-                request, meta, archive, sent => frames.WriteProgressAsync(sent, meta.Size, aborted)).ConfigureAwait(false);
-            if (rejected is null)
+            ApiResult result = await RestoreStateAsync(
+                request, meta, archive, caller, sent => frames.WriteProgressAsync(sent, meta.Size, aborted))
+                .ConfigureAwait(false);
+            if (result.Status != StatusCodes.Status200OK)
             {
-                await frames.WriteAsync(ArchiveFrameKind.End, default, aborted).ConfigureAwait(false);
+                return result;
             }
 
-            return rejected;
+            await frames.WriteAsync(ArchiveFrameKind.End, result.Body, aborted).ConfigureAwait(false);
+            return null;
         });
     }
 
@@ -162,19 +170,19 @@ internal sealed class SnapshotApi(ApiPipeline api)
         }
     }
 
-    // Returns null for success.
-    private static async Task<ApiResult?> RestoreStateAsync(
-        ApiRequest request, ArchiveMeta meta, Stream archive, Func<long, Task>? onProgress)
+    private static async Task<ApiResult> RestoreStateAsync(
+        ApiRequest request, ArchiveMeta meta, Stream archive, string caller, Func<long, Task>? onProgress)
     {
         try
         {
             return await ArchiveRestore
-                .RestoreAsync(request.Server, meta, archive, request.Context.RequestAborted, onProgress)
+                .RestoreAsync(request.Server, meta, archive, request.Context.RequestAborted, onProgress, caller)
                     .ConfigureAwait(false) switch
             {
-                null => null,
-                { Kind: ServerErrorKind.Refused or ServerErrorKind.NotFound } problem => RestoreFailed(problem.Text),
-                var problem => Failed(ErrorText.Of(problem)),
+                ErrorReply { Kind: ServerErrorKind.Refused or ServerErrorKind.NotFound } problem => RestoreFailed(problem.Text),
+                ErrorReply problem => Failed(ErrorText.Of(problem)),
+                CommandReply { TokenChanges: { } tokens } => ApiResult.Json(RestoreReport.Encode(tokens)),
+                _ => ApiResult.Empty(StatusCodes.Status200OK),
             };
         }
         catch (Exception e) when (e is InvalidDataException or IOException)

@@ -15,7 +15,7 @@ internal enum ArchiveFrameKind : byte
     /// <summary>The next bytes of the state.</summary>
     Part = 2,
 
-    /// <summary>The request has succeeded. For a save, the last bytes of the state.</summary>
+    /// <summary>The request has succeeded. For a save, the last bytes of the state; for a restore, its report.</summary>
     End = 3,
 
     /// <summary>The request has failed. The reason, in UTF-8.</summary>
@@ -40,6 +40,9 @@ internal sealed class ArchiveFrames(Stream stream)
     private const int PairBytes = 2 * sizeof(long);
 
     private readonly byte[] _header = new byte[ChecksumOffset + sizeof(uint)];
+
+    /// <summary>The body of a restore's response, once its end has been read. It is usually empty.</summary>
+    public ReadOnlyMemory<byte> RestoreReport { get; private set; }
 
     /// <summary>Writes a frame.</summary>
     public async Task WriteAsync(ArchiveFrameKind kind, ReadOnlyMemory<byte> content, CancellationToken cancellation)
@@ -99,6 +102,7 @@ internal sealed class ArchiveFrames(Stream stream)
                     onProgress?.Invoke((long)NumberIn(content, 0), (long)NumberIn(content, 1));
                     break;
                 case ArchiveFrameKind.End when onPart is null:
+                    RestoreReport = content;
                     break;
                 default:
                     throw Corrupt();

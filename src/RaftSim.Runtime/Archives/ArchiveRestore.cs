@@ -15,7 +15,7 @@ internal static class ArchiveRestore
 
     /// <summary>
     /// Replaces the state of the cluster with that of an archive that has already been validated. Returns an error when nothing
-    /// has changed or the outcome is unknown, and <see langword="null"/> when every server will follow the restored state. If
+    /// has changed or the outcome is unknown, and the commit's reply when every server will follow the restored state. If
     /// the leader is replaced meanwhile, the restore restarts.
     /// </summary>
     /// <param name="server">The server that receives the requests.</param>
@@ -25,17 +25,20 @@ internal static class ArchiveRestore
     /// Cancels the restore. The state is then unchanged, unless the final step was in progress.
     /// </param>
     /// <param name="onProgress">Progress callback: the number of bytes of <c>state.bin</c> sent so far.</param>
-    public static async Task<ErrorReply?> RestoreAsync(
-        IOperator server, ArchiveMeta meta, Stream archive, CancellationToken cancellation, Func<long, Task>? onProgress = null)
+    /// <param name="caller">The accessor of the token with which the restore was requested. That token survives.</param>
+    public static async Task<ServerReply> RestoreAsync(
+        IOperator server, ArchiveMeta meta, Stream archive, CancellationToken cancellation, Func<long, Task>? onProgress = null,
+        string caller = "")
     {
         for (int attempt = 1; ; attempt++)
         {
             Term? term = await TermAsync().ConfigureAwait(false);
-            ErrorReply? error = await RestoreOnceAsync(server, meta, archive, onProgress, cancellation).ConfigureAwait(false);
-            bool mayRetry = error is { Kind: ServerErrorKind.Refused } && attempt < AttemptsMax;
+            ServerReply reply =
+                await RestoreOnceAsync(server, meta, archive, caller, onProgress, cancellation).ConfigureAwait(false);
+            bool mayRetry = reply is ErrorReply { Kind: ServerErrorKind.Refused } && attempt < AttemptsMax;
             if (!mayRetry || term == await TermAsync().ConfigureAwait(false))
             {
-                return error;
+                return reply;
             }
         }
 
@@ -43,15 +46,16 @@ internal static class ArchiveRestore
             (await server.RequestAsync(new GetAgentRequest(), cancellation).ConfigureAwait(false) as AgentReply)?.Status.Term;
     }
 
-    private static async Task<ErrorReply?> RestoreOnceAsync(
-        IOperator server, ArchiveMeta meta, Stream archive, Func<long, Task>? onProgress, CancellationToken cancellation)
+    private static async Task<ServerReply> RestoreOnceAsync(
+        IOperator server, ArchiveMeta meta, Stream archive, string caller, Func<long, Task>? onProgress,
+        CancellationToken cancellation)
     {
         RestoreSnapshotRequest begin =
             new(new(RestoreVerb.Begin) { Bytes = meta.Size }, Encoding.UTF8.GetBytes(meta.StateMachine));
         ServerReply begun = await server.RequestAsync(begin, cancellation).ConfigureAwait(false);
         if (begun is not CommandReply { Index: var restoreId })
         {
-            return AsRejection(begun);
+            return AsRejection(begun) ?? begun;
         }
 
         bool isComplete = false;
@@ -60,9 +64,9 @@ internal static class ArchiveRestore
             RestoreWindow parts = new((number, part) => StepAsync(RestoreVerb.Write, number, part));
             ErrorReply? error = AsRejection(await WriteAsync(archive, parts, onProgress, cancellation).ConfigureAwait(false));
             error ??= AsRejection(await StepAsync(RestoreVerb.Verify, parts.Count, default).ConfigureAwait(false));
-            error ??= await StepAsync(RestoreVerb.Commit, parts.Count, default).ConfigureAwait(false) as ErrorReply;
-            isComplete = error is null;
-            return error;
+            ServerReply reply = error ?? await StepAsync(RestoreVerb.Commit, parts.Count, default).ConfigureAwait(false);
+            isComplete = reply is not ErrorReply;
+            return reply;
         }
         finally
         {
@@ -76,7 +80,8 @@ internal static class ArchiveRestore
         }
 
         Task<ServerReply> StepAsync(RestoreVerb verb, ulong number, ReadOnlyMemory<byte> payload) => server.RequestAsync(
-            new RestoreSnapshotRequest(new(verb, restoreId, number) { SavedIndex = new(meta.Index) }, payload), cancellation);
+            new RestoreSnapshotRequest(new(verb, restoreId, number) { SavedIndex = new(meta.Index), Caller = caller }, payload),
+            cancellation);
     }
 
     // The state cannot change before the final step, so an unknown outcome of an earlier step is reported as a rejection.

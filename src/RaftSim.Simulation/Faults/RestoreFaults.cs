@@ -131,7 +131,9 @@ internal static class RestoreFaults
                 savedIndex += 100_000UL;
             }
 
-            _steps.Add(new RestoreSnapshotRequest(new(RestoreVerb.Commit, id, (ulong)parts) { SavedIndex = savedIndex }));
+            string caller = $"{draw.Below(RestoreKey.Caller, TokenFaults.NameCount)}";
+            RestoreStep commit = new(RestoreVerb.Commit, id, (ulong)parts) { SavedIndex = savedIndex, Caller = caller };
+            _steps.Add(new RestoreSnapshotRequest(commit));
             int at = draw.Below(RestoreKey.LastStep, _steps.Count);
             switch (_error)
             {
@@ -202,6 +204,7 @@ internal static class RestoreFaults
         public const ushort OperatorError = 9;
         public const ushort CorruptByte = 11;
         public const ushort IsForeign = 14;
+        public const ushort Caller = 15;
     }
 
     // Draw keys for one step.

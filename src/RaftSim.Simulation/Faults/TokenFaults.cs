@@ -8,8 +8,10 @@ namespace RaftSim.Simulation.Faults;
 // names, so that their writes conflict. After each write, a client uses the token on another server.
 internal static class TokenFaults
 {
+    /// <summary>The tokens have the accessors from 0 up to this number.</summary>
+    public const int NameCount = 6;
+
     private const int GroupPart = 0;
-    private const int NameCount = 6;
     private const int ValueBytesMax = 40;
     private const int FilledBytesMax = 4_096;
     private const string Tokens = SimAccessControl.Prefix + "token/";

@@ -76,13 +76,13 @@ public sealed class AclRecordTableTests
             Records = [first with { Name = "b" }],
         };
         Write(new RecordWrite("a", Bytes("1")));
-        _state.Cluster.ImportSaved(saved, new(5));
+        _state.Cluster.ImportSaved(saved, new(RestoreVerb.Commit), new(5));
         Assert.Equal(["b=2 5 5"], Shown(_state));
 
         Write(new RecordWrite(ClusterRecord.FirstToken, Bytes("1")), new RecordWrite("b", null));
-        _state.Cluster.ImportSaved(saved, new(6));
+        _state.Cluster.ImportSaved(saved, new(RestoreVerb.Commit), new(6));
         Assert.Equal(["acl/bootstrap=1 2 2"], Shown(_state));
-        _state.Cluster.ImportSaved(saved with { Records = [first] }, new(7));
+        _state.Cluster.ImportSaved(saved with { Records = [first] }, new(RestoreVerb.Commit), new(7));
         Assert.Equal(["acl/bootstrap=2 7 7"], Shown(_state));
     }
 

@@ -231,8 +231,8 @@ public sealed class IdempotencyKeyTests
     public void A_restored_state_with_keys_counts_as_their_use()
     {
         ClusterState state = new();
-        state.ImportSaved(_manifest with { HasUsedKeys = true }, new(5));
-        state.ImportSaved(_manifest, new(9));
+        state.ImportSaved(_manifest with { HasUsedKeys = true }, new(RestoreVerb.Commit), new(5));
+        state.ImportSaved(_manifest, new(RestoreVerb.Commit), new(9));
 
         Assert.True(state.HasUsedKeys);
     }

@@ -217,6 +217,20 @@ public sealed class WireRoundTripTests
         Assert.Equal(commit, ((RestoreCommand)read[^1]).Step);
     }
 
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void The_commit_of_a_restore_keeps_its_rules(bool keepsRevocations, bool raisesIndexes)
+    {
+        RestoreStep step =
+            new(RestoreVerb.Commit) { KeepsRevocations = keepsRevocations, RaisesIndexes = raisesIndexes, Caller = "accessor" };
+        RestoreCommand commit = new(step, default) { Id = new(new("a"), 1, 2), Time = default };
+
+        Assert.Equal(step, Assert.IsType<RestoreCommand>(WireCodec.DecodeCommand(WireCodec.EncodeCommand(commit))).Step);
+    }
+
     // Release 0.12.0 stops at a command that has none of the bodies that it knows.
     [Fact]
     public void Commands_that_require_null_bytes_have_bodies_of_their_own()

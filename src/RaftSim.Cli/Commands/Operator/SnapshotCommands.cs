@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using RaftSim.Cli.Api;
 using RaftSim.Cli.Output;
+using RaftSim.Http;
 using RaftSim.Runtime;
 
 namespace RaftSim.Cli.Commands;
@@ -112,22 +113,47 @@ internal static class SnapshotCommands
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         await client.ChooseServerAsync(RestoreErrorPrefix, cancellation);
         await using FileStream archive = Open(FileOf(parsed, terminal));
+        RestoreReport? report = null;
         using (TransferProgress progress = new(ApiOptions.Output(parsed, terminal)))
         {
-            await client.TransferAsync(
-                Path, progress.Track("Uploading", archive), RestoreErrorPrefix,
-                response => TrackRestoreAsync(response, progress, cancellation), cancellation);
+            await client.TransferAsync(Path, progress.Track("Uploading", archive), RestoreErrorPrefix, async response =>
+            {
+                ArchiveFrames frames = new(await response.Content.ReadAsStreamAsync(cancellation));
+                string? failure = await frames.ReadAsync(
+                    onPart: null, (sent, total) => progress.Report("Restoring", sent, total), cancellation);
+                report = RestoreReport.Decode(frames.RestoreReport.Span);
+                return failure;
+            }, cancellation);
         }
 
         terminal.Out.WriteLine("Snapshot Restored");
+        if (report is not null)
+        {
+            Print(report, terminal.Error);
+        }
+
         return 0;
     }
 
-    private static async Task<string?> TrackRestoreAsync(
-        HttpResponseMessage response, TransferProgress progress, CancellationToken cancellation)
+    // Scripts compare the standard output with Nomad's, so this goes to the other stream.
+    private static void Print(RestoreReport report, TextWriter output)
     {
-        ArchiveFrames frames = new(await response.Content.ReadAsStreamAsync(cancellation));
-        return await frames.ReadAsync(onPart: null, (sent, total) => progress.Report("Restoring", sent, total), cancellation);
+        if (report.DroppedTokens.Count > 0)
+        {
+            output.WriteLine("The restore has dropped these tokens, and a second restore cannot return them. "
+                + "Create those again that you still need:");
+            Columns.Print(output, "  ",
+            [
+                ["Accessor ID", "Name", "Type", "Policies"],
+                .. report.DroppedTokens.Select(static string[] (token) =>
+                    [token.AccessorID, token.Name, token.Type, string.Join(',', token.Policies)]),
+            ]);
+        }
+
+        if (report.Warning is { } warning)
+        {
+            output.WriteOneLine($"warning: {warning}");
+        }
     }
 
     /// <summary>Opens an archive.</summary>

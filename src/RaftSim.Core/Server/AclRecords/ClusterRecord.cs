@@ -15,6 +15,18 @@ internal sealed record ClusterRecord(
     /// The name of the record that exists once the bootstrap token has been created. Its creator can manage the cluster.
     /// </summary>
     public const string FirstToken = "acl/bootstrap";
+
+    /// <summary>What precedes the accessor in the name of a token's record.</summary>
+    public const string TokenPrefix = "acl/token/";
+
+    /// <summary>Whether the record is a token.</summary>
+    public bool IsToken => Name.StartsWith(TokenPrefix, StringComparison.Ordinal);
+
+    /// <summary>The accessor, if the record is a token; otherwise empty.</summary>
+    public string Accessor => IsToken ? Name[TokenPrefix.Length..] : "";
+
+    /// <summary>Whether the record is the token with an accessor.</summary>
+    public bool IsTokenOf(string accessor) => IsToken && Name.AsSpan(TokenPrefix.Length).SequenceEqual(accessor);
 }
 
 /// <summary>Writes or deletes one record.</summary>

@@ -8,6 +8,7 @@ internal sealed record AdmissionRefusal(ReasonCode Reason, string Text)
     // What an older release cannot do, for OlderRelease.
     public const string LacksKeys = "lacks the idempotency keys that this cluster has used";
     public const string LacksSkips = "cannot skip the commands that have failed in this cluster";
+    public const string LacksRevocations = "cannot apply the restore that has kept this cluster's deleted tokens deleted";
 
     public static AdmissionRefusal Mismatch(ReasonCode reason, string mismatch) => new(reason, $"{mismatch}: it is not admitted");
 

@@ -8,7 +8,8 @@ namespace RaftSim.Server;
 /// docs/internals/decisions/0009-joining-by-request.md.
 /// </summary>
 internal sealed class AdmissionRules(
-    ThisServer self, MemberDirectory members, Compatibility compatibility, CommandGate gate, KeyGate keys)
+    ThisServer self, MemberDirectory members, Compatibility compatibility, CommandGate gate, KeyGate keys,
+    RevocationGate revocations)
 {
     private const int NameLengthMax = 256;
 
@@ -96,6 +97,7 @@ internal sealed class AdmissionRules(
         // The skip of an awaited command may be in the log already.
         < ClusterCommand.FailedCommandsLevel when self.Skips.HasAutomatic || self.Skips.Awaited is { IsAutomatic: true } =>
             AdmissionRefusal.LacksSkips,
+        < ClusterCommand.RevocationsLevel when revocations.IsUsed => AdmissionRefusal.LacksRevocations,
         _ => null,
     };
 

@@ -85,6 +85,9 @@ internal sealed class PendingRequest(in CommandId command, ServerRequest request
     /// </summary>
     public LogIndex Index { get; set; }
 
+    /// <summary>For the commit of a restore, once it is committed: what its reply reports.</summary>
+    public TokenChanges? TokenChanges { get; set; }
+
     /// <summary>For a join request: the progress so far.</summary>
     public JoinAttempt? Join { get; set; }
 

@@ -83,8 +83,8 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
         };
     }
 
-    /// <summary>Records a committed step.</summary>
-    public void RecordStep(RestoreCommand command, LogIndex index)
+    /// <summary>Records a committed step, whose client may be waiting on this server.</summary>
+    public void RecordStep(RestoreCommand command, LogIndex index, PendingRequest? pending)
     {
         if (command.Step.Verb == RestoreVerb.Verify)
         {
@@ -95,7 +95,8 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
         }
         else if (command.Step.Verb == RestoreVerb.Commit)
         {
-            RecordCompleted(index);
+            TokenChanges tokens = RecordCompleted(index);
+            pending?.TokenChanges = tokens.IsEmpty ? null : tokens;
         }
     }
 
@@ -149,13 +150,34 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
         }
     }
 
-    private void RecordCompleted(LogIndex index)
+    private TokenChanges RecordCompleted(LogIndex index)
     {
         CompletedCount++;
+        (SnapshotManifest saved, TokenChanges tokens) = replicated.TakeCompletedRestore();
+        if (!ArchiveOrigin.IsOwn(saved, self.Cluster, self.Raft.Configuration))
+        {
+            // The tokens of another cluster are new here.
+            tokens = tokens with { Revived = [] };
+        }
+
         if (index > self.RecoveredThrough)
         {
-            events.Raise(ServerEventKind.Snapshot, new(EventAction.RestoreState, EventPhase.Done),
-                $"the replicated state was replaced by a saved one at index {index}");
+            ReportCompleted(index, tokens);
+        }
+
+        return tokens;
+    }
+
+    private void ReportCompleted(LogIndex index, TokenChanges tokens)
+    {
+        string[] dropped = [.. tokens.Dropped.Select(static token => token.Accessor)];
+        events.Raise(ServerEventKind.Snapshot, new(EventAction.RestoreState, EventPhase.Done),
+            $"the replicated state was replaced by a saved one at index {index}"
+            + (dropped.Length > 0 ? $", which has dropped these tokens: {TokenChanges.Abbreviate(dropped)}" : ""));
+        if (tokens.Revived.Count > 0)
+        {
+            events.Raise(ServerEventKind.Refused, new(EventAction.RestoreState, EventPhase.Refused, ReasonCode.OlderRelease),
+                TokenChanges.DescribeRevived(TokenChanges.Abbreviate(tokens.Revived)));
         }
     }
 }

@@ -1,5 +1,4 @@
 using RaftSim.Raft;
-using RaftSim.Wire;
 
 namespace RaftSim.Server;
 
@@ -13,13 +12,15 @@ namespace RaftSim.Server;
 //    resume.
 // 3. Exactly-once semantics. Client sessions are left unchanged, so a retried command is not applied again.
 // 4. Indexes fall, because the source cluster kept running after the state was saved. The commit raises them (ClientIndexes).
+// 5. A deleted token is valid again. The commit of this cluster's own archive keeps it deleted (RestoredTokens).
 //
 // The next snapshot is taken right after the commit.
 
 /// <summary>Proposes the steps by which an operator replaces the replicated state with a saved one.</summary>
 internal sealed class RestoreProposer(
     ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, ServerOutbox outbox,
-    ClientRequests clients, ClusterState state, RestoreProgress restores, CommandGate gate, KeyGate keys, Proposer proposer)
+    ClientRequests clients, ClusterState state, RestoreProgress restores, CommandGate gate, KeyGate keys, Proposer proposer,
+    RevocationGate revocations)
 {
     // How long a new leader waits for the free space of a server. A longer wait would exceed the default RpcHoldTimeout.
     private static readonly Duration _statsTimeout = Duration.Seconds(1);
@@ -84,7 +85,7 @@ internal sealed class RestoreProposer(
             return;
         }
 
-        RestoreCommand command = new(step, request.Payload)
+        RestoreCommand command = new(manifest is null ? step : revocations.Approve(step, manifest), request.Payload)
         {
             Id = pending.Command,
             Time = self.WallTimeAt(now),
@@ -219,27 +220,9 @@ internal sealed class RestoreProposer(
         return true;
     }
 
-    private bool IsFromOtherCluster(SnapshotManifest saved, RestoreStep commit)
-    {
-        // A recovered copy of a data directory has the identity of its original.
-        if (saved.ClientIndexOf(commit.SavedIndex) > LastClientIndex)
-        {
-            return true;
-        }
-
-        try
-        {
-            ConfiguredServer[] savedServers = WireCodec.Configurations.Decode(saved.Configuration).Servers.ToArray();
-            return !savedServers.Any(IsCurrentMember);
-        }
-        catch (InvariantException)
-        {
-            return true;
-        }
-    }
-
-    private bool IsCurrentMember(ConfiguredServer saved) =>
-        self.Raft.Configuration.TryFind(saved.Id, out ConfiguredServer current) && current.Disk == saved.Disk;
+    // The cluster's id does not tell: a recovered copy of a data directory has that of its original, but issues its own indexes.
+    private bool IsFromOtherCluster(SnapshotManifest saved, RestoreStep commit) =>
+        saved.ClientIndexOf(commit.SavedIndex) > LastClientIndex || !ArchiveOrigin.SharesMember(saved, self.Raft.Configuration);
 
     // An on-disk state cannot be snapshotted during a restore. If the quorum came to depend on a voter that needs a snapshot, the
     // restore could never finish.

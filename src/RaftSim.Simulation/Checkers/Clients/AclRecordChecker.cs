@@ -125,8 +125,8 @@ internal sealed class AclRecordChecker(IReadOnlyWorld world, CommitHistory histo
                 bool isApplied = Model.TryWrite(command.Writes, entry.Index, world.Servers[0].Options.StateLimits.RecordBytes);
                 _unreported.Add(entry.Index, (write, isApplied));
                 break;
-            case RestoreCommand when history.Restores.CompletedAt(entry.Index) is { } restored:
-                Model.Restore(restored.Manifest.Records, entry.Index);
+            case RestoreCommand commit when history.Restores.CompletedAt(entry.Index) is { } restored:
+                Model.Restore(restored.Manifest.Records, commit.Step, entry.Index);
                 if (restored.RaisesFloor)
                 {
                     Model.Renumber(entry.Index);

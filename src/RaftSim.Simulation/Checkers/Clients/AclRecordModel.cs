@@ -10,6 +10,8 @@ namespace RaftSim.Simulation.Checkers;
 /// </summary>
 internal sealed class AclRecordModel
 {
+    private const string Tokens = "acl/token/";
+
     private readonly List<Version> _versions =
         [new(LogIndex.Zero, ImmutableSortedDictionary.Create<string, ClusterRecord>(StringComparer.Ordinal))];
 
@@ -55,16 +57,33 @@ internal sealed class AclRecordModel
         return true;
     }
 
-    /// <summary>Adopts the records of a restored state, unless that would allow a second bootstrap.</summary>
-    public void Restore(IReadOnlyList<ClusterRecord> saved, LogIndex index)
+    /// <summary>
+    /// Adopts the records of a restored state, unless that would allow a second bootstrap. If the commit keeps revocations, only
+    /// the tokens that have not changed since the save survive, and the caller's.
+    /// </summary>
+    public void Restore(IReadOnlyList<ClusterRecord> saved, RestoreStep commit, LogIndex index)
     {
+        ImmutableSortedDictionary<string, ClusterRecord> present = _versions[^1].Records;
         ImmutableSortedDictionary<string, ClusterRecord> restored = saved.ToImmutableSortedDictionary(
-            static record => record.Name, record => new ClusterRecord(record.Name, record.Value, index, index),
-            StringComparer.Ordinal);
-        if (restored.ContainsKey(ClusterRecord.FirstToken) || !_versions[^1].Records.ContainsKey(ClusterRecord.FirstToken))
+            static record => record.Name, Rewritten, StringComparer.Ordinal);
+        if (commit.KeepsRevocations)
+        {
+            restored = restored.RemoveRange(saved.Where(IsRevoked).Select(static record => record.Name));
+            if (present.GetValueOrDefault(Tokens + commit.Caller) is { } own)
+            {
+                restored = restored.SetItem(own.Name, Rewritten(own));
+            }
+        }
+
+        if (restored.ContainsKey(ClusterRecord.FirstToken) || !present.ContainsKey(ClusterRecord.FirstToken))
         {
             _versions.Add(new(index, restored));
         }
+
+        ClusterRecord Rewritten(ClusterRecord record) => new(record.Name, record.Value, index, index);
+
+        bool IsRevoked(ClusterRecord record) => record.Name.StartsWith(Tokens, StringComparison.Ordinal)
+            && present.GetValueOrDefault(record.Name)?.Value.Span.SequenceEqual(record.Value.Span) != true;
     }
 
     /// <summary>Gives the current records a new version, because clients see other indexes for them from here on.</summary>

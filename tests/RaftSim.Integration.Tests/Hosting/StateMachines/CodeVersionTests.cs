@@ -65,7 +65,7 @@ public sealed class CodeVersionTests
             await using MemoryStream state = new();
             archive.Position = 0;
             ArchiveMeta meta = await ArchiveFormat.ReadAsync(archive, state, default);
-            ErrorReply? error = await ArchiveRestore.RestoreAsync(target, meta, state, default);
+            ErrorReply? error = await ArchiveRestore.RestoreAsync(target, meta, state, default) as ErrorReply;
             await session.ApplyAsync(VersionedMachine.Add).DefaultTimeout();
             return error;
         }

@@ -14,6 +14,8 @@ internal sealed class GuardedApi(ApiServer api, ServerHost? own) : IAsyncDisposa
 
     public const string Reads = "operator { policy = \"read\" }";
 
+    public Uri Address => api.Client.BaseAddress!;
+
     /// <summary>Starts a server of its own, and creates the first token.</summary>
     public static async Task<GuardedApi> SingleAsync(
         Func<IOperator, IOperator>? wrap = null, Action<IServiceCollection>? add = null)
@@ -37,6 +39,14 @@ internal sealed class GuardedApi(ApiServer api, ServerHost? own) : IAsyncDisposa
     public Task<Reply> SendAsync(string method, string path, string secret = Manager, string? body = null) => api
         .SendAsync(method, path.StartsWith('/') ? path : "/v1/acl/" + path, body, ("X-Nomad-Token", secret))
         .DefaultTimeout();
+
+    /// <summary>Sends a request whose content follows only once the server has checked the token, and reads.</summary>
+    public async Task<Reply> SendAsync(HttpMethod method, string path, string secret, HttpContent content)
+    {
+        using HttpRequestMessage request = new(method, path) { Headers = { { "X-Nomad-Token", secret } }, Content = content };
+        request.Headers.ExpectContinue = true;
+        return await api.SendAsync(request).DefaultTimeout();
+    }
 
     public Task<Reply> GetAsync(string path, string secret = Manager) => SendAsync("GET", path, secret);
 

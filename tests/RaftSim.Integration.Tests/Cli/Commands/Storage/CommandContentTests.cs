@@ -97,7 +97,7 @@ public sealed partial class CommandContentTests : IDisposable
         archive.Position = 0;
         ArchiveMeta meta = await ArchiveFormat.ReadAsync(archive, state, default);
         await TestBed.ReplyAsync<CommandReply>(target, SumMachine.Add(1));
-        Assert.Null(await ArchiveRestore.RestoreAsync(target, meta, state, default));
+        Assert.IsType<CommandReply>(await ArchiveRestore.RestoreAsync(target, meta, state, default));
     }
 
     private async Task<string> InspectAsync(string data, string entries, params string[] options) => (await InProcess.EndAsync(

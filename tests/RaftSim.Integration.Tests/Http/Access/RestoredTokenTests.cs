@@ -1,0 +1,87 @@
+using System.Net;
+using RaftSim.Integration.Tests.Cli;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
+using static RaftSim.Integration.Tests.Http.Access.GuardedApi;
+
+namespace RaftSim.Integration.Tests.Http.Access;
+
+/// <summary>Tests what a restore does to tokens, through each interface. RestoredTokenScriptTests has the rule's cases.</summary>
+public sealed class RestoredTokenTests
+{
+    private const string Snapshot = "/v1/operator/snapshot";
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_deleted_token_stays_deleted_and_the_command_lists_the_dropped_ones(string engine)
+    {
+        using TempDirectory directory = new();
+        await using LocalCluster cluster = await TestBed.StartAsync(configure: TestBed.KeepDeadServers, engine: engine);
+        await using GuardedApi api = await OfAsync((await cluster.StabilizeAsync()).Others[0]);
+        Assert.Equal(200, (await api.BootstrapAsync()).Status);
+        (_, string kept) = await api.NewTokenAsync();
+        await SnapshotCommandAsync("save", Manager);
+        string caller = TextOf(await api.PutAsync("token", new { Type = "management" }), "SecretID");
+        (string newer, string newerSecret) = await api.NewTokenAsync(name: "intruder");
+        await api.SendAsync("DELETE", "token/" + TextOf(await api.GetAsync("token/self"), "AccessorID"));
+
+        (string output, string report) = await SnapshotCommandAsync("restore", caller);
+
+        Assert.Equal("Snapshot Restored\n", output);
+        Assert.Matches($"cannot return them.*\n  Accessor ID +Name +Type +Policies\n  {newer}  intruder  client  ops\n$", report);
+        Reply[] replies = await Task.WhenAll(
+            ((string[])[Manager, newerSecret, kept, caller]).Select(secret => api.GetAsync("token/self", secret)));
+        Assert.Equal([403, 403, 200, 200], replies.Select(static reply => reply.Status));
+        Assert.Equal("ACL bootstrap already done", (await api.BootstrapAsync()).Text);
+
+        Task<(string Out, string Error)> SnapshotCommandAsync(string verb, string token) => InProcess.EndAsync(
+            0, directory.Path, null, "operator", "snapshot", verb, "-address", $"{api.Address}", "-token", token, "a.snap");
+    }
+
+    [Fact]
+    public async Task The_response_and_the_library_report_the_dropped_tokens()
+    {
+        await using ServerHost server = await TestBed.StartSingleAsync(new SumMachine());
+        await using GuardedApi api = await OfAsync(server);
+        await api.BootstrapAsync();
+        byte[] archive = (await api.GetAsync(Snapshot)).Bytes;
+        (string first, _) = await api.NewTokenAsync(name: "first");
+
+        Reply restored = await api.SendAsync(HttpMethod.Put, Snapshot, Manager, new ByteArrayContent(archive));
+        (string second, _) = await api.NewTokenAsync();
+
+        Assert.Equal(
+            $$"""{"DroppedTokens":[{"AccessorID":"{{first}}","Name":"first","Type":"client","Policies":["ops"]}]}""",
+            restored.Text);
+        Assert.Equal([second], await new RaftClient(server).RestoreAsync(new MemoryStream(archive)).DefaultTimeout());
+    }
+
+    [Fact]
+    public async Task A_token_that_is_deleted_during_its_upload_restores_nothing()
+    {
+        await using GuardedApi api = await SingleAsync();
+        byte[] archive = (await api.GetAsync(Snapshot)).Bytes;
+        Reply leaked = await api.PutAsync("token", new { Type = "management" });
+        (_, string newer) = await api.NewTokenAsync();
+        DelayedContent upload = new(archive, () => api.SendAsync("DELETE", "token/" + TextOf(leaked, "AccessorID")));
+
+        Reply refused = await api.SendAsync(HttpMethod.Put, Snapshot, TextOf(leaked, "SecretID"), upload);
+
+        Assert.Equal((403, 200), (refused.Status, (await api.GetAsync("token/self", newer)).Status));
+    }
+
+    private sealed class DelayedContent(byte[] bytes, Func<Task> before) : HttpContent
+    {
+        protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
+        {
+            await before();
+            await stream.WriteAsync(bytes);
+        }
+
+        protected override bool TryComputeLength(out long length)
+        {
+            length = bytes.Length;
+            return true;
+        }
+    }
+}
