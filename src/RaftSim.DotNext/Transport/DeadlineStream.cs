@@ -8,18 +8,21 @@ namespace RaftSim.DotNext;
 /// timeout scales with the request size, and the server applies an idle timeout between reads until it responds. The end of
 /// the connection is always an error.
 /// </summary>
+/// <remarks>
+/// A response may arrive in parts, and only DotNext knows its end. So a client's timer runs on until the next request.
+/// </remarks>
 /// <param name="inner">The connection.</param>
 /// <param name="timeouts">The timeouts.</param>
 /// <param name="isClient">Whether this end sends the requests.</param>
 internal sealed class DeadlineStream(Stream inner, RpcTimeouts timeouts, bool isClient) : AsyncByteStream
 {
-    private readonly CancellationTokenSource _deadline = new();
+    private CancellationTokenSource _deadline = new();
     private long _requestBytes;
 
     /// <summary>Called before each write. It throws <see cref="IOException"/> if the connection must not be used.</summary>
     public Action? BeforeWrite { get; init; }
 
-    /// <summary>Cancelled when a timeout has expired.</summary>
+    /// <summary>Cancelled when a timeout has expired. On a client, it is valid only until the next request.</summary>
     public CancellationToken Expired => _deadline.Token;
 
     /// <inheritdoc/>
@@ -44,13 +47,23 @@ internal sealed class DeadlineStream(Stream inner, RpcTimeouts timeouts, bool is
         }
 
         _requestBytes = 0;
-        _deadline.CancelAfter(isClient ? Timeout.InfiniteTimeSpan : timeouts.Response);
+        if (!isClient)
+        {
+            _deadline.CancelAfter(timeouts.Response);
+        }
+
         return count;
     }
 
     /// <inheritdoc/>
     public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
+        if (isClient && _requestBytes == 0 && !_deadline.TryReset())
+        {
+            _deadline.Dispose();
+            _deadline = new();
+        }
+
         BeforeWrite?.Invoke();
         _requestBytes += buffer.Length;
         _deadline.CancelAfter(isClient ? timeouts.ForRequest(_requestBytes) : Timeout.InfiniteTimeSpan);

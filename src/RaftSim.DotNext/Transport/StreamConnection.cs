@@ -18,7 +18,7 @@ internal sealed class StreamConnection : ConnectionContext, IDuplexPipe
 
         // A timeout also cancels the request handler, which holds a lock that vote requests need.
         ConnectionClosed = stream.Expired;
-        Input = PipeReader.Create(stream, new StreamPipeReaderOptions(bufferSize: BufferBytes, leaveOpen: true));
+        Input = new ExactReader(PipeReader.Create(stream, new StreamPipeReaderOptions(bufferSize: BufferBytes, leaveOpen: true)));
         Output = PipeWriter.Create(stream, new StreamPipeWriterOptions(minimumBufferSize: BufferBytes, leaveOpen: true));
         Transport = this;
     }

@@ -25,7 +25,8 @@ internal sealed class EngineHost : IAsyncDisposable
     private volatile Exception? _failure;
     private object? _heldHandlers;
 
-    public EngineHost(int number, Func<ServerOptions, ServerOptions>? configure = null, LoopbackHub? hub = null)
+    public EngineHost(
+        int number, Func<ServerOptions, ServerOptions>? configure = null, LoopbackHub? hub = null, ReadLimit? splits = null)
     {
         Number = number;
         ServerAddress address = new(NameOf(number));
@@ -46,7 +47,7 @@ internal sealed class EngineHost : IAsyncDisposable
             Name = Options.Name,
             Address = address,
             Folder = "unused",
-            Transport = _transport,
+            Transport = splits is null ? _transport : new SplittingTransport(_transport, splits),
             Clock = () => Now,
             Wake = TestReport.Current.Signal,
             Fail = failure => _failure = failure,

@@ -1,0 +1,29 @@
+using RaftSim.DotNext;
+
+namespace RaftSim.Integration.Tests.DotNext;
+
+/// <summary>Tests the timeout of a client's request.</summary>
+public sealed class DeadlineStreamTests
+{
+    [Fact]
+    public async Task A_timeout_covers_the_whole_response_and_not_the_next_request()
+    {
+        await using DeadlineStream client = new(new RespondingStream(), new(TimeSpan.FromMilliseconds(100)), isClient: true);
+        await client.WriteAsync(new byte[1]);
+        await client.ReadExactlyAsync(new byte[1]);
+
+        await Wait.UntilAsync(() => client.Expired.IsCancellationRequested);
+
+        // Its size gives this request two minutes.
+        await client.WriteAsync(new byte[16 << 20]);
+        Assert.False(client.Expired.IsCancellationRequested);
+    }
+
+    private sealed class RespondingStream : Runtime.AsyncByteStream
+    {
+        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => new(1);
+
+        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
+            ValueTask.CompletedTask;
+    }
+}
