@@ -1,12 +1,20 @@
+using System.Runtime.ExceptionServices;
 using RaftSim.Cli;
 using RaftSim.Cli.Api;
 using RaftSim.Cli.Processes;
+using RaftSim.Runtime;
 
 Signals.ResetInherited();
 if (args is ["var" or "status" or "operator" or "acl", ..] or ["server", "members", ..])
 {
     SystemCertificateAuthorities.SkipIfUnused();
     ClientWarmUp.Begin();
+}
+else if (args is ["server" or "cluster", ..])
+{
+    // The second handler also covers the thread pool when the heap is full. A process has only one, so no library may set it.
+    UnhandledFailureHandler.Install();
+    ExceptionHandling.SetUnhandledExceptionHandler(OutOfMemoryExit.TryExit);
 }
 
 using IDisposable? jobControl = JobControl.Install(args);

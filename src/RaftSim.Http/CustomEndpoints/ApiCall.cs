@@ -282,6 +282,8 @@ public sealed class ApiCall
         {
             ErrorReply { AwaitsUpgrade: true } error =>
                 throw new BadHttpRequestException(ErrorText.OfUpgrade(error), StatusCodes.Status503ServiceUnavailable),
+            ErrorReply { Kind: ServerErrorKind.Busy } error =>
+                throw new BadHttpRequestException(ErrorText.Of(error), StatusCodes.Status503ServiceUnavailable),
             ErrorReply error => throw new BadHttpRequestException(ErrorText.Of(error), StatusCodes.Status500InternalServerError),
             _ => (TReply)reply,
         };

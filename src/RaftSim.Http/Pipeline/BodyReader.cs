@@ -7,18 +7,13 @@ namespace RaftSim.Http;
 
 /// <summary>Reads request bodies, subject to a per-request limit and a shared memory budget.</summary>
 /// <param name="limits">The limits for one request.</param>
-/// <param name="largeBytesMax">The maximum number of bytes that all requests with large bodies may hold together.</param>
-internal sealed class BodyReader(HttpLimits limits, long largeBytesMax = 64 << 20)
+/// <param name="budget">The budget; by default that of the process.</param>
+internal sealed class BodyReader(HttpLimits limits, BodyBudget? budget = null)
 {
-    // An autopilot configuration has about 300 bytes. Bodies up to this size do not count towards the shared limit, so clients
-    // with larger ones cannot starve them.
-    private const int SmallBytesMax = 16 << 10;
-
-    private long _largeBytes;
+    private readonly BodyBudget _budget = budget ?? BodyBudget.OfProcess;
 
     /// <summary>
-    /// Reads a body up to its limit and passes it to the decoder. The body no longer counts towards the shared limit after
-    /// that, so nothing may keep it for long.
+    /// Reads a body up to its limit and passes it to the decoder. It counts towards the budget until the response is sent.
     /// </summary>
     /// <typeparam name="T">The type of the decoded value.</typeparam>
     public async Task<T> ReadAsync<T>(HttpContext context, Func<Body, T> decode)
@@ -28,10 +23,11 @@ internal sealed class BodyReader(HttpLimits limits, long largeBytesMax = 64 << 2
             return decode(Body.Failed(StatusCodes.Status400BadRequest, "Request body is empty"));
         }
 
-        MemoryStream bytes = new();
+        BodyBudget.Reservation reservation = new(_budget);
+        context.Response.RegisterForDispose(reservation);
         try
         {
-            return decode(await FillAsync(bytes, context).ConfigureAwait(false));
+            return decode(await FillAsync(reservation, context).ConfigureAwait(false));
         }
         catch (BadHttpRequestException e)
         {
@@ -43,14 +39,12 @@ internal sealed class BodyReader(HttpLimits limits, long largeBytesMax = 64 << 2
             // The application's middleware decompresses the body while it is read.
             return decode(Body.Failed(StatusCodes.Status400BadRequest, "Request body does not match its Content-Encoding"));
         }
-        finally
-        {
-            Interlocked.Add(ref _largeBytes, -Math.Max(0, bytes.Length - SmallBytesMax));
-        }
     }
 
-    private async Task<Body> FillAsync(MemoryStream bytes, HttpContext context)
+    private async Task<Body> FillAsync(BodyBudget.Reservation reservation, HttpContext context)
     {
+        MemoryStream bytes = new();
+
         // The deadline does not cancel the read through its token: after such a cancellation no other read may follow,
         // and the web server still has to read the rest.
         PipeReader body = context.Request.BodyReader;
@@ -61,21 +55,19 @@ internal sealed class BodyReader(HttpLimits limits, long largeBytesMax = 64 << 2
         {
             ReadResult read = await ConnectionLimiter.ReceiveAsync(context, body.ReadAsync(context.RequestAborted))
                 .ConfigureAwait(false);
-            long before = bytes.Length;
+            if (!reservation.TryGrowTo(bytes.Length + read.Buffer.Length))
+            {
+                body.AdvanceTo(read.Buffer.End);
+                return Body.Failed(
+                    StatusCodes.Status503ServiceUnavailable, "too many large request bodies at the same time; try again");
+            }
+
             foreach (ReadOnlyMemory<byte> segment in read.Buffer)
             {
                 bytes.Write(segment.Span);
             }
 
-            long addedBytes = Math.Max(0, bytes.Length - Math.Max(before, SmallBytesMax));
-            bool isOverBudget = addedBytes > 0 && Interlocked.Add(ref _largeBytes, addedBytes) > largeBytesMax;
             body.AdvanceTo(read.Buffer.End);
-            if (isOverBudget)
-            {
-                return Body.Failed(
-                    StatusCodes.Status503ServiceUnavailable, "too many large request bodies at the same time; try again");
-            }
-
             if (read.IsCanceled)
             {
                 return Body.Failed(

@@ -20,6 +20,9 @@ internal static class ErrorText
             ServerErrorKind.NoLeader or ServerErrorKind.NotLeader => ErrorPrefix.NoLeader,
             ServerErrorKind.NotReady => "Not ready to serve consistent reads",
 
+            // By these first words, HTTP clients know that they may retry.
+            ServerErrorKind.Busy => $"Not ready to serve more requests: {error.Text}",
+
             // Every other message means that the request had no effect, so this one must be distinguishable.
             ServerErrorKind.OutcomeUnknown when !ErrorPrefix.SaysOutcomeUnknown(error) =>
                 $"{ErrorPrefix.OutcomeUnknown}, the change may have happened or may still happen: {error.Text}",

@@ -63,7 +63,7 @@ internal sealed class QueryThreads(string server)
         else if (_threads.Count < ThreadsMax)
         {
             _isWakePending = true;
-            Thread thread = new(Run) { Name = $"query {server}", IsBackground = true };
+            Thread thread = new(OutOfMemoryExit.Guard(Run)) { Name = $"query {server}", IsBackground = true };
             _threads = _threads.Add(thread);
             thread.UnsafeStart();
         }

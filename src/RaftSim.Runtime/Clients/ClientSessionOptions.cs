@@ -25,6 +25,9 @@ public sealed record ClientSessionOptions
     /// <summary>The source of time. Default: the system's.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
+    /// <summary>The <see cref="RequestBudget"/> for the commands that are queued or in flight.</summary>
+    internal long WaitingBytesMax { get; init; } = RequestMemory.RequestBytesMax;
+
     /// <summary>
     /// Returns the first invalid setting with its value and rule; <see langword="null"/> when all are valid.
     /// </summary>

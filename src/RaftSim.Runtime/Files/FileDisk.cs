@@ -38,7 +38,7 @@ public sealed class FileDisk : IDisk, IDisposable
         _directory = Path.GetFullPath(folder);
         _completed = completed;
         _lock = OpenDirectory(_directory);
-        _thread = new(Run) { IsBackground = true, Name = "disk " + Path.GetFileName(_directory) };
+        _thread = new(OutOfMemoryExit.Guard(Run)) { IsBackground = true, Name = "disk " + Path.GetFileName(_directory) };
         _thread.Start();
     }
 

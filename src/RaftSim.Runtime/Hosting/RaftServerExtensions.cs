@@ -65,8 +65,8 @@ public static class RaftServerExtensions
     /// <param name="configure">Sets the server's settings.</param>
     /// <param name="exitOnUncaughtFailure">
     /// Whether to add a handler to <see cref="AppDomain.UnhandledException"/>. It exits with a one-line message and code 1 if the
-    /// application does not catch a server failure. The handler is process-wide, so it is installed as soon as any call requests
-    /// it.
+    /// application does not catch a server failure, or if memory runs out. The handler is process-wide, so it is installed as
+    /// soon as any call requests it.
     /// </param>
     public static IServiceCollection AddRaftServer(
         this IServiceCollection services, Action<RaftServerOptions> configure, bool exitOnUncaughtFailure)

@@ -3,8 +3,8 @@ using Microsoft.Extensions.Options;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Exits with code 1 and a one-line message when a server cannot start and the application does not catch the exception. By
-/// default .NET would print a stack trace and abort.
+/// Exits with code 1 and a one-line message when a server cannot start or memory runs out, and the application does not catch the
+/// exception. By default .NET would print a stack trace and abort.
 /// </summary>
 internal static class UnhandledFailureHandler
 {
@@ -17,6 +17,7 @@ internal static class UnhandledFailureHandler
     /// <summary>Installs the process-wide handler. Idempotent.</summary>
     public static void Install()
     {
+        OutOfMemoryExit.Install();
         AppDomain.CurrentDomain.UnhandledException -= OnUnhandledException;
         AppDomain.CurrentDomain.UnhandledException += OnUnhandledException;
     }
@@ -37,5 +38,7 @@ internal static class UnhandledFailureHandler
             Console.Error.WriteLine($"error: {ServerLog.ToSingleLine(failure)}");
             Environment.Exit(1);
         }
+
+        _ = OutOfMemoryExit.TryExit(failure);
     }
 }

@@ -4,15 +4,16 @@ namespace RaftSim.Runtime;
 
 /// <summary>
 /// A thread-safe <see cref="InputQueue"/> with many producers and one consumer, which takes all inputs in one batch. Messages
-/// from other servers are dropped when too many are queued; local inputs never are.
+/// from other servers are dropped when too many are queued, or too many bytes of forwarded requests; local inputs never are.
 /// </summary>
 /// <remarks>
 /// While the server thread sleeps, a producer can borrow the inputs and handle them inline. That avoids the wake-up latency,
 /// which dominates commit latency under light load.
 /// </remarks>
-internal sealed class Inbox(MonotonicClock clock, int receivedMax)
+internal sealed class Inbox(MonotonicClock clock, int receivedMax, long forwardedBytesMax = long.MaxValue)
 {
     private readonly InputQueue _inputs = new();
+    private readonly RequestBudget _forwarded = new(forwardedBytesMax);
     private readonly Lock _gate = new();
     private readonly Signal _signal = new();
     private int _receivedCount;
@@ -51,17 +52,12 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
         bool isMessage = input.Kind == ServerInputKind.Received;
         lock (_gate)
         {
-            if (_isClosed || (isMessage && _receivedCount >= receivedMax))
+            if (_isClosed || (isMessage && !TryCount(input.Envelope)))
             {
                 return false;
             }
 
             _inputs.Post(input);
-            if (isMessage)
-            {
-                _receivedCount++;
-            }
-
             _isSignaled |= wakes;
         }
 
@@ -229,8 +225,31 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
         _signal.Set();
     }
 
+    // The origin of a forwarded request sends it again if it was dropped.
+    private bool TryCount(in Envelope envelope)
+    {
+        if (_receivedCount >= receivedMax)
+        {
+            return false;
+        }
+
+        if (envelope.Message.Body is ForwardedRequest { Request: var request })
+        {
+            if (_forwarded.RejectionReason(request) is not null)
+            {
+                return false;
+            }
+
+            _forwarded.Add(request);
+        }
+
+        _receivedCount++;
+        return true;
+    }
+
     private ReadOnlySpan<ServerInput> Take()
     {
+        _forwarded.Clear();
         _receivedCount = 0;
         return _inputs.Take();
     }

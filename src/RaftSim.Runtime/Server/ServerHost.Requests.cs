@@ -8,7 +8,9 @@ public sealed partial class ServerHost
     private const string ShuttingDown = "the server is shutting down";
 
     private readonly Lock _callsLock = new();
-    private readonly PendingCalls<Call> _calls = new(FullBatchSize, static () => ThreadPool.PendingWorkItemCount > 0);
+    private readonly PendingCalls<Call> _calls =
+        new(FullBatchSize, static () => ThreadPool.PendingWorkItemCount > 0, RequestMemory.RequestBytesMax);
+
     private ulong _lastRequestId;
     private bool _isClosedToCalls = true;
     private volatile bool _isStopping;

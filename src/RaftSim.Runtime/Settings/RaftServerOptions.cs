@@ -278,6 +278,7 @@ public sealed record RaftServerOptions : CommonServerOptions
             NameInSource(NonVotingServer ? nameof(NonVotingServer) : $"{nameof(Meta)}:{ServerTraits.NonVoterTag}"),
         WallClockOrigin = wallClockOrigin,
         EngineName = EngineName,
+        RequestBytesMax = RequestMemory.RequestBytesMax,
         SegmentBytes = DataFolder is null ? Math.Min(SegmentBytes, MemorySegmentBytesMax) : SegmentBytes,
     };
 

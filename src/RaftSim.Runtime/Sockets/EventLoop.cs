@@ -40,7 +40,7 @@ internal sealed class EventLoop : IDisposable
     public EventLoop(string name, Func<TimeSpan>? runTimers = null)
     {
         _runTimers = runTimers;
-        _thread = new(Run) { IsBackground = true, Name = name };
+        _thread = new(OutOfMemoryExit.Guard(Run)) { IsBackground = true, Name = name };
         _thread.UnsafeStart();
     }
 

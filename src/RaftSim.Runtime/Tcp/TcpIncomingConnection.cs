@@ -201,7 +201,7 @@ internal sealed class TcpIncomingConnection
     private async Task ReadOnThreadAsync(TcpChannel tcp)
     {
         TaskCompletionSource ended = new();
-        Thread thread = new(() => Read(tcp, ended))
+        Thread thread = new(OutOfMemoryExit.Guard(() => Read(tcp, ended)))
         {
             IsBackground = true,
             Name = $"raft:{_owner.BoundEndPoint.Port} {(_lane == Lane.Bulk ? "rb" : "rc")}",

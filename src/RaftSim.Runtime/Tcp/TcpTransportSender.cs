@@ -12,7 +12,7 @@ internal sealed class TcpTransportSender
 
     public TcpTransportSender(string name)
     {
-        _thread = new(Run) { IsBackground = true, Name = name };
+        _thread = new(OutOfMemoryExit.Guard(Run)) { IsBackground = true, Name = name };
         _thread.Start();
     }
 

@@ -39,7 +39,7 @@ internal sealed class BackgroundDispatcher(string name, Action<long> reportDropp
             Monitor.Pulse(_gate);
             if (!_hasThread)
             {
-                new Thread(Run) { Name = name, IsBackground = true }.UnsafeStart();
+                new Thread(OutOfMemoryExit.Guard(Run)) { Name = name, IsBackground = true }.UnsafeStart();
                 _hasThread = true;
             }
         }

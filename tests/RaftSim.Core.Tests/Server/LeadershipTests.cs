@@ -42,6 +42,30 @@ public sealed class LeadershipTests
         Assert.Equal(["s1", "s2"], Members(rig));
     }
 
+    // Otherwise a leader whose disk hangs would keep every command that it has refused.
+    [Fact]
+    public void A_leader_without_capacity_drops_a_command_that_has_timed_out()
+    {
+        PartsRig rig = Leading([]);
+        ProposeRequest request = new(new byte[Limits.CommandBytesMax]);
+        PendingRequest pending = null!;
+        for (ulong sequence = 1; sequence <= 8 && pending?.IsDeferred != true; sequence++)
+        {
+            pending = new(new(new("s1"), 1, sequence), request);
+            rig.Requests.TryAdd(pending);
+            UserCommand command = new(request.Payload) { Id = pending.Command, Time = default };
+            rig.Leadership.Proposer.Propose(pending, command, rig.Now);
+        }
+
+        rig.Leadership.RunDueWork(rig.Now);
+        Assert.True(pending!.IsDeferred);
+
+        rig.Requests.Remove(pending);
+        rig.Leadership.RunDueWork(rig.Now);
+
+        Assert.False(pending.IsDeferred);
+    }
+
     [Fact]
     public void A_leader_admits_initial_peers()
     {

@@ -42,6 +42,31 @@ public sealed class PendingCallsTests
         Assert.Equal(CallRoute.Inline, calls.RouteOf(RequestOf('c'), mayBatch: true));
     }
 
+    [Fact]
+    public void One_request_of_the_largest_size_fits_and_starves_no_small_one()
+    {
+        PendingCalls<string> calls = With("");
+        ProposeRequest largest = new(new byte[Limits.CommandBytesMax]);
+        Assert.Null(calls.RejectionReason(largest));
+
+        calls.Add(1, largest, "largest");
+        Assert.Equal(ServerErrorKind.Busy, calls.RejectionReason(new QueryRequest(new byte[5_000]))?.Kind);
+        Assert.Null(calls.RejectionReason(RequestOf('c')));
+
+        calls.Remove(1);
+        Assert.Null(calls.RejectionReason(largest));
+    }
+
+    [Fact]
+    public void Empty_requests_use_up_their_budget_but_watches_do_not()
+    {
+        Assert.Null(With(new('w', 200)).RejectionReason(RequestOf('c')));
+
+        PendingCalls<string> calls = With(new('c', 200));
+        Assert.Equal(ServerErrorKind.Busy, calls.RejectionReason(RequestOf('q'))?.Kind);
+        Assert.Null(calls.RejectionReason(RequestOf('w')));
+    }
+
     private static ServerRequest RequestOf(char kind) => kind switch
     {
         'c' => new ProposeRequest(default),
@@ -52,7 +77,7 @@ public sealed class PendingCallsTests
 
     private static PendingCalls<string> With(string open, bool isPoolBusy = false)
     {
-        PendingCalls<string> calls = new(fullBatchSize: 3, () => isPoolBusy);
+        PendingCalls<string> calls = new(fullBatchSize: 3, () => isPoolBusy, bytesMax: 100_000);
         open.Index().ToList().ForEach(call => calls.Add((ulong)call.Index, RequestOf(call.Item), $"{call.Item}"));
         return calls;
     }

@@ -30,7 +30,7 @@ public sealed class ReadsTests
             ForwardedBy = new(
                 voter.Id, sender == "new disk" ? new(9, 9) : voter.Disk, sender == "copy" ? new("copy") : voter.Address, new(2)),
         };
-        PendingRequests requests = new();
+        PendingRequests requests = new(long.MaxValue);
         requests.TryAdd(pending);
 
         new Reads(self, identities, members, requests).Begin(pending, leader.Now);

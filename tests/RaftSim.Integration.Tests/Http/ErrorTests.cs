@@ -15,7 +15,7 @@ public sealed class ErrorTests
     [InlineData(ServerErrorKind.NotReady, "whatever", false, "Not ready to serve consistent reads")]
     [InlineData(ServerErrorKind.NotReady, "whatever", true, "rpc error: Not ready to serve consistent reads")]
     [InlineData(ServerErrorKind.NotFound, "not initialized yet", false, "not initialized yet")]
-    [InlineData(ServerErrorKind.Busy, "too many <requests> & more", true, "rpc error: too many <requests> & more")]
+    [InlineData(ServerErrorKind.Busy, "<many> & more", true, "rpc error: Not ready to serve more requests: <many> & more")]
     [InlineData(ServerErrorKind.OutcomeUnknown, "outcome unknown: no answer", false, "outcome unknown: no answer")]
     [InlineData(
         ServerErrorKind.OutcomeUnknown, "the server is shutting down", false,

@@ -1,11 +1,8 @@
-using System.Buffers;
-using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -200,39 +197,11 @@ public sealed class LimitTests
         Assert.Equal(["IdleTimeout 0s: must be from 1ms to 24h"], wrong.Failures);
     }
 
-    [Fact]
-    public async Task Large_bodies_share_their_memory()
-    {
-        BodyReader bodies = new(new HttpLimits { RequestTimeout = Duration.Seconds(600) }, largeBytesMax: 500_000);
-        Pipe slow = new(new PipeOptions(pauseWriterThreshold: 1, resumeWriterThreshold: 1));
-        Task<Body> first = ReadAsync(bodies, slow.Reader);
-
-        // The write completes once the reader has consumed the data.
-        await slow.Writer.WriteAsync(new byte[500_000]);
-        Body second = await ReadAsync(bodies, Whole(100_000));
-        Body small = await ReadAsync(bodies, Whole(1_000));
-        await slow.Writer.CompleteAsync();
-
-        Assert.Equal(500_000, (await first).Bytes.Length);
-        Assert.Equal((503, null), (second.Failure?.Status, small.Failure?.Status));
-        Assert.Null((await ReadAsync(bodies, Whole(100_000))).Failure);
-    }
-
     private static Action<HttpLimits> Connections(int count) => limits =>
     {
         limits.ConnectionsMax = count;
         limits.RequestTimeout = Duration.Seconds(3_600);
     };
-
-    private static PipeReader Whole(int length) => PipeReader.Create(new ReadOnlySequence<byte>(new byte[length]));
-
-    private static Task<Body> ReadAsync(BodyReader bodies, PipeReader body)
-    {
-        DefaultHttpContext context = new();
-        context.Features.Set<IRequestBodyPipeFeature>(new SentBody(body));
-        context.Request.Headers.TransferEncoding = "chunked";
-        return bodies.ReadAsync(context, static read => read);
-    }
 
     // Replaces {n} by n letters.
     private static string Padded(string request)
@@ -302,6 +271,4 @@ public sealed class LimitTests
 
         return reply.ToString();
     }
-
-    private sealed record SentBody(PipeReader Reader) : IRequestBodyPipeFeature;
 }

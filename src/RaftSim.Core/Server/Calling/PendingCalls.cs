@@ -15,10 +15,12 @@ namespace RaftSim.Server;
 /// <typeparam name="TCaller">The receiver of a reply.</typeparam>
 /// <param name="fullBatchSize">A batch of this size amortizes its fsyncs, so it does not wait for the previous batch.</param>
 /// <param name="hasOtherWork">Returns whether the process has other work to do, which may produce further calls.</param>
-internal sealed class PendingCalls<TCaller>(int fullBatchSize, Func<bool> hasOtherWork)
+/// <param name="bytesMax">The <see cref="RequestBudget"/> of the calls.</param>
+internal sealed class PendingCalls<TCaller>(int fullBatchSize, Func<bool> hasOtherWork, long bytesMax)
     where TCaller : class
 {
     private readonly Lookup<ulong, (ServerRequest Request, TCaller Caller)> _calls = new();
+    private readonly RequestBudget _budget = new(bytesMax);
 
     // The pending commands, batched or in flight.
     private int _commands;
@@ -36,7 +38,12 @@ internal sealed class PendingCalls<TCaller>(int fullBatchSize, Func<bool> hasOth
     public ErrorReply? RejectionReason(ServerRequest request)
     {
         int count = request is WaitRequest ? _blockingQueries : _calls.Count - _blockingQueries;
-        return count < Limits.PendingRequestsMax ? null : new(ServerErrorKind.Busy, $"{count} requests are already waiting");
+        if (count >= Limits.PendingRequestsMax)
+        {
+            return new(ServerErrorKind.Busy, $"{count} requests are already waiting");
+        }
+
+        return request is WaitRequest ? null : _budget.RejectionReason(request);
     }
 
     /// <summary>Chooses the route for a request. Call it before the request is added.</summary>
@@ -76,6 +83,7 @@ internal sealed class PendingCalls<TCaller>(int fullBatchSize, Func<bool> hasOth
     {
         _blockingQueries = 0;
         _commands = 0;
+        _budget.Clear();
         return [.. _calls.TakeAll().Select(call => (call.Caller, HostReplies.Stopped(call.Request, reason)))];
     }
 
@@ -89,6 +97,14 @@ internal sealed class PendingCalls<TCaller>(int fullBatchSize, Func<bool> hasOth
         if (request is WaitRequest)
         {
             _blockingQueries += delta;
+        }
+        else if (delta > 0)
+        {
+            _budget.Add(request);
+        }
+        else
+        {
+            _budget.Remove(request);
         }
     }
 }

@@ -40,13 +40,13 @@ internal sealed class Proposer(
     public bool ProposeDeferred(MonoTime now)
     {
         bool acted = false;
-        while (_deferred.Count > 0 && HasCapacity)
+        while (_deferred.Count > 0)
         {
             (PendingRequest pending, ClusterCommand command) = _deferred.Peek();
 
-            // The request may have timed out.
+            // A request that has timed out is dropped even without capacity, because no budget counts it any more.
             bool isPending = clients.Pending.Find(pending.Command) == pending;
-            if (isPending && !TryPropose(pending, command, now))
+            if (isPending && (!HasCapacity || !TryPropose(pending, command, now)))
             {
                 break;
             }

@@ -19,7 +19,7 @@ internal sealed class ClientRequests(ThisServer self, Reporter events, ServerOut
     public static ErrorReply OutcomeUnknown => new(ServerErrorKind.OutcomeUnknown,
         $"{ErrorPrefix.OutcomeUnknown}: the leader did not respond in time, the change may or may not be made");
 
-    public PendingRequests Pending { get; } = new();
+    public PendingRequests Pending { get; } = new(self.Options.RequestBytesMax);
 
     /// <summary>Replies to a pending request and removes it.</summary>
     public void Complete(PendingRequest pending, ServerReply reply)

@@ -1,18 +1,25 @@
 namespace RaftSim.Server;
 
 /// <summary>The pending requests, indexed by id and by log index.</summary>
-internal sealed class PendingRequests
+/// <param name="bytesMax">Their <see cref="RequestBudget"/>.</param>
+internal sealed class PendingRequests(long bytesMax)
 {
     private readonly Lookup<CommandId, PendingRequest> _all = new();
     private readonly Lookup<LogIndex, PendingRequest> _proposed = new();
     private readonly OrderedRequests[] _stages = [new(), new(), new(), new(), new(), new(), new()];
     private readonly List<PendingRequest> _buffer = [];
+    private readonly RequestBudget _budget = new(bytesMax);
 
     /// <summary>The number of requests.</summary>
     public int Count => _all.Count;
 
     /// <summary>The number of requests that wait for a leader.</summary>
     public int WaitingCount => _stages[(int)PendingStage.Waiting].Count;
+
+    /// <summary>Returns the rejection of a request if too many are already pending.</summary>
+    public ErrorReply? RejectionReason(ServerRequest request) => Count < Limits.PendingRequestsMax
+        ? _budget.RejectionReason(request)
+        : new(ServerErrorKind.Busy, $"{Count} requests are already waiting");
 
     /// <summary>Adds a waiting request; returns false if its id is already present.</summary>
     public bool TryAdd(PendingRequest pending)
@@ -22,6 +29,7 @@ internal sealed class PendingRequests
             return false;
         }
 
+        _budget.Add(pending.Request);
         AddToStage(pending);
         return true;
     }
@@ -71,6 +79,7 @@ internal sealed class PendingRequests
     {
         RemoveFromStage(pending);
         _all.Remove(pending.Command);
+        _budget.Remove(pending.Request);
 
         // Code that still holds a reference sees that the request is no longer in progress.
         pending.Stage = PendingStage.Waiting;

@@ -290,8 +290,10 @@ internal sealed class ReplyValidity : IBuiltInChecker
                 || now.LogStart != call.Before.LogStart || call.Request is ProposeRequest { Session: not null }
                 || (_world.Options.UndoesCommands && !now.Configuration.Contains(now.Self))),
 
-            // The limits on open sessions and waiting requests cannot be reached with fewer requests.
+            // The limits on open sessions and waiting requests cannot be reached with fewer requests. Only tests limit
+            // their bytes.
             ServerErrorKind.Busy => _world.Requests.Count >= Limits.SessionsMax || _keys.WasFull(call.Request)
+                || call.Server.Options.RequestBytesMax < long.MaxValue
                 || (call.Kind.IsWrite && (call.IsExpired || HasBacklog(call.Server, now))),
 
             // The first key waits for the version of every member.

@@ -34,7 +34,7 @@ internal sealed class SimHost
 
         // A batch of the real size would seldom be full.
         int fullBatch = 2 << _draw.Below(HostKey.FullBatch, 4);
-        _calls = new(fullBatch, () => _isPoolBusy);
+        _calls = new(fullBatch, () => _isPoolBusy, server.Options.RequestBytesMax);
     }
 
     private MonoTime Now => _world.Clients.Now;

@@ -26,6 +26,9 @@ internal static class HostingProgram
     /// <summary>The argument that takes the settings from a configuration section.</summary>
     public const string Section = "section";
 
+    /// <summary>The argument that fills the heap on a thread that waits for sockets.</summary>
+    public const string FillHeap = "fill-heap";
+
     /// <summary>The exit code of the program's own handler.</summary>
     public const int OwnExitCode = 7;
 
@@ -95,7 +98,21 @@ internal static class HostingProgram
             };
         }
 
-        await host.RunAsync();
+        await (args.Contains(FillHeap, StringComparer.Ordinal) ? FillHeapAsync() : host.RunAsync());
+    }
+
+    // The objects stay reachable, so that not even the smallest allocation succeeds afterwards.
+    private static async Task FillHeapAsync()
+    {
+        object? chain = null;
+        using EventLoop loop = new("fill", () =>
+        {
+            while (true)
+            {
+                chain = Tuple.Create(chain);
+            }
+        });
+        await Task.Delay(Timeout.InfiniteTimeSpan);
     }
 
     private static void AddServer(HostApplicationBuilder builder, string[] args)

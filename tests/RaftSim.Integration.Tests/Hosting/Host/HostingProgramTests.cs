@@ -61,6 +61,20 @@ public sealed class HostingProgramTests : IDisposable
         Assert.Equal(exitCode == 1, program.Error.Text.StartsWith("error: ", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task A_full_heap_on_a_thread_of_the_server_ends_the_program_with_one_line()
+    {
+        await using ChildServer program = ChildServer.Start(
+            "RaftSim.Integration.Tests.dll",
+            _directory.Path,
+            new Dictionary<string, string>(StringComparer.Ordinal) { ["DOTNET_GCHeapHardLimit"] = $"{32 << 20:x}" },
+            ["s1", "data", HostingProgram.FillHeap]);
+
+        Assert.Equal(
+            (1, "error: out of memory, with a heap limit of 32 MiB: give the process more memory\n"),
+            (await program.EndAsync(), program.Error.Text));
+    }
+
     private ChildServer Start(string name, params string[] more) => ChildServer.Start(
         "RaftSim.Integration.Tests.dll",
         _directory.Path,

@@ -46,6 +46,46 @@ public sealed class RequestLimitScriptTests
         Assert.True(cluster.World.Status(Leader).LastIndex == last, "a refused write is in the log");
     }
 
+    // The leader's own callers have used up its budget, so it refuses those of a follower, but not their small requests.
+    [Theory]
+    [Seeds(1, 3)]
+    public void Too_many_bytes_wait_for_a_leader(ulong seed)
+    {
+        TimedCluster cluster = new(seed);
+        cluster.Form(static options => options with { RequestBytesMax = 100_000 });
+        cluster.Rest();
+        ProposeRequest large = Note(new('x', 100_000));
+        LogIndex last = cluster.Write();
+        cluster.Loses = cluster.EntriesAfter(last, 1, 2);
+        SimRequest waiting = cluster.Send(Leader, large);
+        cluster.World.RunFor(AtOnce);
+
+        Assert.True(cluster.Ask<ErrorReply>(cluster.Follower, large) is { Kind: ServerErrorKind.Busy, Forwarded: true });
+
+        cluster.Loses = null;
+        cluster.ReplyTo<CommandReply>(waiting, Duration.Seconds(2));
+        cluster.Ask<CommandReply>(cluster.Follower, large);
+        cluster.RequireNotes(3);
+    }
+
+    [Theory]
+    [Seeds(1, 3)]
+    public void A_query_that_has_timed_out_counts_until_the_state_machine_has_run_it(ulong seed)
+    {
+        TimedCluster cluster = new(seed);
+        cluster.Form(static options => options with { RequestTimeout = Duration.Milliseconds(250), RequestBytesMax = 100_000 });
+        cluster.Rest();
+        QueryRequest large = new(new byte[100_000], Stale: true);
+        cluster.Ask<QueryReply>(Leader, large);
+        cluster.Ask<QueryReply>(Leader, large);
+        cluster.Stall(Leader);
+
+        ErrorReply late = cluster.ReplyTo<ErrorReply>(cluster.Send(Leader, large), Duration.Seconds(1));
+        Assert.Equal(ServerErrorKind.NoLeader, late.Kind);
+
+        cluster.RequireError(cluster.Send(Leader, large), Duration.Zero, ServerErrorKind.Busy, "bytes are already waiting");
+    }
+
     // The last request would be answered at once.
     private static void Fill(TimedCluster cluster, ServerRequest waiting, ServerRequest last)
     {
