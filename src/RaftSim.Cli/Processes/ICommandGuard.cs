@@ -13,4 +13,7 @@ internal interface ICommandGuard : IDisposable
 
     /// <summary>Reports that the command has exited, so that its process ID may be reused. Descendants stay guarded.</summary>
     void OnCommandExited();
+
+    /// <summary>Kills the descendants of a command that has exited, and waits for that. Only disposal may follow.</summary>
+    void KillDescendants();
 }

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 
@@ -9,6 +10,7 @@ namespace RaftSim.Cli.Processes;
 /// </summary>
 internal sealed partial class JobObjectGuard : ICommandGuard
 {
+    private const int BasicProcessIdList = 3;
     private const int ExtendedLimitInformation = 9;
     private const uint KillOnJobClose = 0x2000;
 
@@ -34,8 +36,43 @@ internal sealed partial class JobObjectGuard : ICommandGuard
         // A job does not know its processes by their IDs.
     }
 
-    /// <summary>Lets the remaining processes outlive this one.</summary>
+    /// <inheritdoc/>
+    public void KillDescendants()
+    {
+        // Loops, because a process may start another just before it is killed.
+        HashSet<int> handled = [Environment.ProcessId];
+        while (ListProcesses().Except(handled).ToList() is { Count: > 0 } more)
+        {
+            handled.UnionWith(more);
+            more.ForEach(KillAndWait);
+        }
+    }
+
+    /// <summary>Lets this process end with its own exit code.</summary>
     public void Dispose() => _ = TrySetLimits(0);
+
+    private static void KillAndWait(int id)
+    {
+        try
+        {
+            using Process process = Process.GetProcessById(id);
+            process.Kill();
+            process.WaitForExit();
+        }
+        catch (Exception e) when (e is ArgumentException or InvalidOperationException or Win32Exception)
+        {
+            // It has ended meanwhile, or belongs to another user.
+        }
+    }
+
+    // JOBOBJECT_BASIC_PROCESS_ID_LIST has two counts of 4 bytes, and then the IDs. A list that is too long is truncated.
+    private IEnumerable<int> ListProcesses()
+    {
+        nint[] list = new nint[4_096];
+        _ = QueryInformationJobObject(_job, BasicProcessIdList, list, list.Length * nint.Size, returnedLength: 0);
+        int count = MemoryMarshal.Cast<nint, int>(list.AsSpan())[1];
+        return list.Skip(2 * sizeof(int) / nint.Size).Take(count).Select(static id => (int)id);
+    }
 
     private bool TrySetLimits(uint flags) =>
         SetInformationJobObject(_job, ExtendedLimitInformation, new() { Flags = flags }, Marshal.SizeOf<ExtendedLimits>());
@@ -48,6 +85,12 @@ internal sealed partial class JobObjectGuard : ICommandGuard
     [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
     [return: MarshalAs(UnmanagedType.Bool)]
     private static partial bool SetInformationJobObject(nint job, int informationClass, in ExtendedLimits limits, int length);
+
+    [LibraryImport("kernel32.dll")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
+    [return: MarshalAs(UnmanagedType.Bool)]
+    private static partial bool QueryInformationJobObject(
+        nint job, int informationClass, [In, Out] nint[] information, int length, nint returnedLength);
 
     [LibraryImport("kernel32.dll", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]

@@ -16,6 +16,9 @@ internal sealed class LockedProcess : IAsyncDisposable
 
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(20);
 
+    // A process that reads the command's output, as in `command > >(gzip > log)`, ends by itself just after the command.
+    private static readonly TimeSpan _finishTime = TimeSpan.FromSeconds(2);
+
     private readonly Terminal _terminal;
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _interrupted = new();
@@ -91,10 +94,10 @@ internal sealed class LockedProcess : IAsyncDisposable
         _forwarding = ForwardSignalsAsync();
     }
 
-    /// <summary>
-    /// Starts the command. The task completes when it exits; after a signal, only when its descendants have exited, too.
-    /// </summary>
-    public Task<int> RunAsync(ProcessStartInfo start)
+    /// <summary>Starts the command. The task completes when it has exited, and none of its descendants runs any more.</summary>
+    /// <param name="start">The command.</param>
+    /// <param name="grace">The time between SIGTERM and SIGKILL for the descendants that outlive the command.</param>
+    public Task<int> RunAsync(ProcessStartInfo start, TimeSpan grace)
     {
         lock (_gate)
         {
@@ -110,23 +113,23 @@ internal sealed class LockedProcess : IAsyncDisposable
             }
         }
 
-        return WaitAsync(_child);
+        return WaitAsync(_child, grace);
     }
 
     /// <summary>Sends SIGTERM to all processes, and SIGKILL to those that remain after the grace period.</summary>
     public async Task StopAsync(TimeSpan grace)
     {
-        // Without subreaper support, descendants can be found only while their parent is alive.
+        // Without subreaper support, only the guard can find the descendants whose parent has ended.
         if (!_adoptsOrphans)
         {
             _child!.Kill(entireProcessTree: true);
             await _child.WaitForExitAsync();
+            KillOrphans();
             return;
         }
 
         SendToAll(Signals.SigTerm);
-        using CancellationTokenSource timeout = new(grace, _terminal.Time);
-        await WaitForAllAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await WaitForAllAsync(grace);
         SendToAll(Signals.SigKill);
         await WaitForAllAsync(CancellationToken.None);
     }
@@ -163,7 +166,7 @@ internal sealed class LockedProcess : IAsyncDisposable
         }
     }
 
-    private async Task<int> WaitAsync(Process child)
+    private async Task<int> WaitAsync(Process child, TimeSpan grace)
     {
         await child.WaitForExitAsync();
         lock (_gate)
@@ -172,15 +175,43 @@ internal sealed class LockedProcess : IAsyncDisposable
         }
 
         int code = child.ExitCode;
-
-        // A signal to the whole group may have terminated the command before this program received it.
-        if (Volatile.Read(ref _signal) != 0 || code > 128)
+        if (!_adoptsOrphans)
         {
+            KillOrphans();
+        }
+        else if (Volatile.Read(ref _signal) != 0 || code > 128)
+        {
+            // A signal to the whole group may have terminated the command before this program received it.
             SendToAll(Signals.SigTerm);
             await WaitForAllAsync(CancellationToken.None);
         }
+        else if (!await WaitForAllAsync(_finishTime))
+        {
+            _terminal.Error.WriteLine("warning: the command has exited, so its background processes are stopped before the lock "
+                + "is released. To let them finish, end the command with the shell's wait");
+            await StopAsync(grace);
+        }
 
         return code;
+    }
+
+    private void KillOrphans()
+    {
+        lock (_gate)
+        {
+            _guard?.OnCommandExited();
+            _guard?.KillDescendants();
+            DisposeGuard();
+        }
+    }
+
+    // Returns whether all processes have ended in time.
+    private async Task<bool> WaitForAllAsync(TimeSpan limit)
+    {
+        using CancellationTokenSource timeout = new(limit, _terminal.Time);
+        Task ended = WaitForAllAsync(timeout.Token);
+        await ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return ended.IsCompletedSuccessfully;
     }
 
     private async Task WaitForAllAsync(CancellationToken cancellation)

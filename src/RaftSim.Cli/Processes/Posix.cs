@@ -87,6 +87,21 @@ internal static partial class Posix
     /// <param name="started">The children that this process has started itself, which are reaped elsewhere.</param>
     public static List<int> Descendants(params int[] started)
     {
+        // A process that forks and exits during a scan hides its child from that scan. But one of our own children then stays
+        // visible, as a zombie, until it is reaped here. So an empty result is certain only if its scan has reaped nothing.
+        List<int> found;
+        bool hasReaped;
+        do
+        {
+            found = Scan(started, out hasReaped);
+        }
+        while (hasReaped && found.TrueForAll(started.Contains));
+        return found;
+    }
+
+    private static List<int> Scan(int[] started, out bool hasReaped)
+    {
+        hasReaped = false;
         ILookup<int, (int Id, int Parent, bool HasEnded)> children =
             Directory.GetDirectories("/proc").SelectMany(ReadStat).ToLookup(static process => process.Parent);
         List<int> found = [Environment.ProcessId];
@@ -94,13 +109,12 @@ internal static partial class Posix
         {
             foreach ((int id, _, bool isZombie) in children[found[i]])
             {
-                if (!isZombie)
+                // A process whose first thread has ended looks like a zombie, but cannot be reaped while others run.
+                int? reaped = isZombie && i == 0 && !started.Contains(id) ? WaitPid(id, 0, WNoHang) : null;
+                hasReaped |= reaped > 0;
+                if (!isZombie || reaped == 0)
                 {
                     found.Add(id);
-                }
-                else if (i == 0 && !started.Contains(id))
-                {
-                    _ = WaitPid(id, 0, WNoHang);
                 }
             }
         }

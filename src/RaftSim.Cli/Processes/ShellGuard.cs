@@ -43,6 +43,7 @@ internal sealed class ShellGuard : ICommandGuard
     // A nested lock adds its own variable, and keeps this one.
     private readonly string _marker = $"VAR_LOCK_{Guid.NewGuid():N}";
     private readonly AnonymousPipeServerStream _pipe = new(PipeDirection.Out);
+    private bool _hasEnded;
 
     /// <summary>Starts the shell.</summary>
     public ShellGuard()
@@ -65,7 +66,7 @@ internal sealed class ShellGuard : ICommandGuard
         }
     }
 
-    /// <summary>The shell's process ID. Only <see cref="Dispose"/> may reap it.</summary>
+    /// <summary>The shell's process ID. Only this class may reap it.</summary>
     public int Id { get; }
 
     /// <inheritdoc/>
@@ -80,11 +81,23 @@ internal sealed class ShellGuard : ICommandGuard
     /// <inheritdoc/>
     public void OnCommandExited() => Send("\n");
 
-    /// <summary>Kills the shell, which lets the remaining processes outlive this one.</summary>
+    /// <inheritdoc/>
+    public void KillDescendants()
+    {
+        _pipe.Dispose();
+        Posix.Reap(Id);
+        _hasEnded = true;
+    }
+
+    /// <summary>Ends the shell without its search for processes.</summary>
     public void Dispose()
     {
-        Signals.Send(Id, Signals.SigKill);
-        Posix.Reap(Id);
+        if (!_hasEnded)
+        {
+            Signals.Send(Id, Signals.SigKill);
+            Posix.Reap(Id);
+        }
+
         _pipe.Dispose();
     }
 

@@ -123,8 +123,8 @@ internal static class VarCommand
     private static Command Lock() => new(
         "lock", "Runs a command while it holds the lock of a variable.\n\n"
             + "It waits for the lock, renews it while the command runs, and then releases it. If it cannot renew the lock, it "
-            + "stops the command and its children before the lock expires. Signals go to the command, and the exit code is "
-            + "that of the command.\n\n"
+            + "stops the command and its children before the lock expires. It also stops the children that outlive the command, "
+            + "before it releases the lock. Signals go to the command, and the exit code is that of the command.\n\n"
             + "Examples:\n"
             + "  raftsim var lock jobs/backup ./backup.sh --all\n"
             + "  raftsim var lock -early-return -ttl 30s jobs/report \"make report && make send\"")

@@ -83,7 +83,7 @@ internal static class VarLock
     {
         try
         {
-            return await child.RunAsync(start).WaitAsync(held.Lost);
+            return await child.RunAsync(start, RetryPolicy.ResponseTimeout).WaitAsync(held.Lost);
         }
         catch (OperationCanceledException) when (held.Lost.IsCancellationRequested)
         {

@@ -1,4 +1,7 @@
+using System.Diagnostics;
+using System.Globalization;
 using Microsoft.Extensions.Time.Testing;
+using RaftSim.Cli.Processes;
 using RaftSim.Integration.Tests.Hosting;
 using static RaftSim.Integration.Tests.Cli.ScriptedServer;
 
@@ -81,16 +84,45 @@ public sealed class VarLockTests : IDisposable
     }
 
     [FactOn(Systems.Unix)]
-    public async Task A_background_process_outlives_a_command_that_ends_by_itself()
+    [Vetted]
+    public async Task No_background_process_runs_when_the_lock_is_released()
+    {
+        await using ScriptedServer server = await StartAsync(request => Is(request, "release") ? null : Success);
+        await using ChildServer run = ChildServer.Start(
+            _directory.Path, "var", "lock", server.Option, "-ttl=1h", "a", "(sleep 600 & echo worker $!); exit 3");
+        int worker = int.Parse((await run.Out.WaitForAsync("worker")).Split(' ')[1], CultureInfo.InvariantCulture);
+
+        await Wait.UntilAsync(() => server.Requests.Any(static request => Is(request, "release")));
+
+        Assert.Throws<ArgumentException>(() => Process.GetProcessById(worker));
+    }
+
+    // Outside Linux, only the guard finds such a process.
+    [FactOn(Systems.Unix)]
+    public async Task The_guard_kills_the_descendants_of_a_command_that_has_exited()
+    {
+        using ShellGuard guard = new();
+        using Process command = guard.Start(new("sh", ["-c", "sleep 600 &"]) { RedirectStandardOutput = true });
+        await command.WaitForExitAsync().DefaultTimeout();
+
+        guard.OnCommandExited();
+        guard.KillDescendants();
+
+        // The descendant holds the output open.
+        Assert.Empty(await command.StandardOutput.ReadToEndAsync().DefaultTimeout());
+    }
+
+    // The reader of a process substitution ends like this, just after the command.
+    [FactOn(Systems.Linux)]
+    public async Task A_background_process_may_finish_and_the_exit_code_stays()
     {
         await using ScriptedServer server = await StartAsync(_ => Success);
-        string line = $"({ShellLines.ThenCreate(ShellLines.WaitFor("released"), "alive")}) > /dev/null 2>&1 & exit 3";
-        await using ChildServer run = ChildServer.Start(_directory.Path, "var", "lock", server.Option, "-ttl=1h", "a", line);
+        await using ChildServer run = ChildServer.Start(
+            _directory.Path, "var", "lock", server.Option, "-ttl=1h", "a",
+            "(trap '' TERM; while kill -0 $$ 2> /dev/null; do :; done; : > finished) & exit 3");
 
         Assert.Equal(3, await run.EndAsync());
-
-        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "released"), "");
-        await Wait.UntilAsync(() => File.Exists(Path.Combine(_directory.Path, "alive")));
+        Assert.True(File.Exists(Path.Combine(_directory.Path, "finished")));
     }
 
     [FactOn(Systems.Linux)]
