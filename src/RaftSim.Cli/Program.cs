@@ -4,6 +4,13 @@ using RaftSim.Cli.Api;
 using RaftSim.Cli.Processes;
 using RaftSim.Runtime;
 
+// Any thread of any command can reach the limit on threads or addresses.
+AppDomain.CurrentDomain.UnhandledException += static (_, unhandled) =>
+{
+    OutOfMemoryExit.Install();
+    OutOfMemoryExit.TryExit(unhandled.ExceptionObject as Exception);
+};
+
 Signals.ResetInherited();
 if (args is ["var" or "status" or "operator" or "acl", ..] or ["server", "members", ..])
 {

@@ -25,7 +25,8 @@ internal static class VarArguments
         {
             if (word is ['-', _, ..])
             {
-                bool hasValue = TakesValue(command, word) && rest.Count > 0;
+                bool hasValue = TakesValue(command, word) && rest.TryPeek(out string? next)
+                    && !MissingValues.IsOption(command, next);
                 options.Add(hasValue ? $"{word}={rest.Dequeue()}" : word);
                 continue;
             }

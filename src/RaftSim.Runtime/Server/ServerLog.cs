@@ -111,7 +111,7 @@ internal static partial class ServerLog
     /// </summary>
     public static string ToSingleLine(Exception exception)
     {
-        string text = exception.Message;
+        string text = (exception is ServerFailedException ? null : ProcessLimits.Explain(exception)) ?? exception.Message;
         int parameter = exception is ArgumentException ? text.LastIndexOf(" (Parameter '", StringComparison.Ordinal) : -1;
         return (parameter < 0 ? text : text[..parameter]).ReplaceLineEndings(" ");
     }

@@ -37,17 +37,18 @@ internal sealed class BackgroundDispatcher(string name, Action<long> reportDropp
             _queue.Enqueue(callback);
             _drained ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
             Monitor.Pulse(_gate);
-            if (!_hasThread)
-            {
-                new Thread(OutOfMemoryExit.Guard(Run)) { Name = name, IsBackground = true }.UnsafeStart();
-                _hasThread = true;
-            }
+            _hasThread = _hasThread || TryStartThread();
         }
     }
 
     /// <summary>Waits until the queue has drained, for at most 2 s.</summary>
     public async Task FlushAsync(TimeProvider time)
     {
+        while (NextWithoutThread() is { } callback)
+        {
+            _ = TryInvoke(callback);
+        }
+
         Task drained = Volatile.Read(ref _drained)?.Task ?? Task.CompletedTask;
         await drained.WaitAsync(_flushTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
@@ -63,6 +64,39 @@ internal sealed class BackgroundDispatcher(string name, Action<long> reportDropp
         {
             // The failure cannot be logged, because it is usually the logger that failed.
             return false;
+        }
+    }
+
+    // At the limit on threads, the callbacks wait for the next attempt, or for a flush. They may have to report that limit.
+    private bool TryStartThread()
+    {
+        try
+        {
+            new Thread(OutOfMemoryExit.Guard(Run)) { Name = name, IsBackground = true }.UnsafeStart();
+            return true;
+        }
+        catch (OutOfMemoryException)
+        {
+            return false;
+        }
+    }
+
+    private Action? NextWithoutThread()
+    {
+        lock (_gate)
+        {
+            if (_hasThread)
+            {
+                return null;
+            }
+
+            if (!_queue.TryDequeue(out Action? callback))
+            {
+                _drained?.SetResult();
+                _drained = null;
+            }
+
+            return callback;
         }
     }
 

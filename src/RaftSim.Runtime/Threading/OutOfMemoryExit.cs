@@ -34,9 +34,10 @@ internal sealed unsafe class OutOfMemoryExit
     /// <summary>Exits if that is allowed, and the exception comes from a lack of memory. Otherwise returns false.</summary>
     public static bool TryExit(Exception? unhandled)
     {
-        if (unhandled?.GetBaseException() is OutOfMemoryException)
+        if (Volatile.Read(ref _installed) is { } exit
+            && (LineForLimit(unhandled) ?? exit.LineForHeap(unhandled)) is { } line)
         {
-            Volatile.Read(ref _installed)?.Exit();
+            exit.Exit(line);
         }
 
         return false;
@@ -63,21 +64,36 @@ internal sealed unsafe class OutOfMemoryExit
             ? address
             : 0;
 
+    private static byte[]? LineForLimit(Exception? unhandled)
+    {
+        try
+        {
+            return ProcessLimits.Explain(unhandled) is { } limit ? Encoding.UTF8.GetBytes($"error: {limit}\n") : null;
+        }
+        catch (Exception)
+        {
+            // The explanation allocates and loads code, which fails in several ways if the heap is full.
+            return null;
+        }
+    }
+
+    private byte[]? LineForHeap(Exception? unhandled) => unhandled?.GetBaseException() is OutOfMemoryException ? _line : null;
+
     // The lock lets only the first thread print.
-    private void Exit()
+    private void Exit(byte[] line)
     {
         lock (_gate)
         {
             if (_write is null || _exit is null)
             {
                 using Stream error = Console.OpenStandardError();
-                error.Write(_line);
+                error.Write(line);
                 Environment.Exit(1);
             }
 
-            fixed (byte* line = _line)
+            fixed (byte* bytes = line)
             {
-                _ = _write(StandardError, line, (nuint)_line.Length);
+                _ = _write(StandardError, bytes, (nuint)line.Length);
             }
 
             _exit(1);

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using RaftSim.Cli.Hosting;
 using RaftSim.Cli.Output;
 using RaftSim.Cli.Settings;
+using RaftSim.Runtime;
 using Spectre.Console;
 
 namespace RaftSim.Cli.Commands;
@@ -38,6 +39,7 @@ internal static class LocalClusterCommand
 
     private static async Task<int> RunAsync(SettingValues values, Terminal terminal, ReloadHandler reload)
     {
+        ProcessLimits.RequireAddresses();
         IAnsiConsole? display = terminal.ReadKeys is null ? null : terminal.Display;
         using ILoggerFactory loggers = LineLoggerProvider.CreateFactory(values, terminal, expectsFailures: display is not null);
         using IDisposable? export = MetricsExport.Start(values, terminal);
