@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using RaftSim.Cli.Processes;
+using RaftSim.Runtime;
 
 namespace RaftSim.Cli;
 
@@ -27,8 +28,12 @@ internal static class OptionFile
         {
             return use(PathOf(file, directory));
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException
-            or JsonException or CryptographicException or OutOfMemoryException)
+        catch (UnauthorizedAccessException e)
+        {
+            throw new UsageException($"{option} {file}: {DeniedAccess.DescribeForFile(PathOf(file, directory), e)}", e);
+        }
+        catch (Exception e) when (e is IOException or ArgumentException or JsonException or CryptographicException
+            or OutOfMemoryException)
         {
             throw new UsageException($"{option} {file}: {CauseOf(e)}", e);
         }

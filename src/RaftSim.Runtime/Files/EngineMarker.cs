@@ -26,7 +26,10 @@ internal static class EngineMarker
     // The same as in docs/internals/STORAGE.md.
     private static ReadOnlySpan<byte> Magic => "RTSIMLOG"u8;
 
-    /// <summary>Returns the engine named in a directory's marker; <see langword="null"/> if there is no marker.</summary>
+    /// <summary>
+    /// Returns the engine named in a directory's marker; <see langword="null"/> if there is no marker. Throws
+    /// <see cref="DataFolderException"/> if access is denied, because the engine is then unknown.
+    /// </summary>
     public static string? Read(string directory)
     {
         string path = Path.Combine(directory, FileName);
@@ -38,6 +41,10 @@ internal static class EngineMarker
             bool isMarker = length == FileBytes && header.StartsWith(Magic)
                 && BinaryPrimitives.ReadUInt32LittleEndian(header[VersionOffset..]) == Version;
             return isMarker ? Encoding.UTF8.GetString(header[NameOffset..]).TrimEnd('\0') : null;
+        }
+        catch (UnauthorizedAccessException e) when (!Directory.Exists(path))
+        {
+            throw DataFolderException.Unusable(Path.GetFullPath(directory), e);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -109,7 +116,7 @@ internal static class EngineMarker
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException)
         {
-            throw new DataFolderException(directory, "cannot be used: " + e.Message, e);
+            throw DataFolderException.Unusable(directory, e);
         }
     }
 }

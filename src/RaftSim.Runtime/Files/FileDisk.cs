@@ -6,7 +6,8 @@ namespace RaftSim.Runtime;
 /// <summary>
 /// An <see cref="IDisk"/> backed by the files of one directory. A dedicated thread executes operations sequentially and reports
 /// each completion to a callback on that thread. Until this is disposed, no other server or tool can open the directory.
-/// The thread also checks every second that its files have not been deleted or replaced, and otherwise fails all operations.
+/// A sync succeeds only if, after it, the path of every open file still leads to that file. Once a file was deleted, moved or
+/// replaced, all operations fail. An idle disk notices that within a second.
 /// </summary>
 public sealed class FileDisk : IDisk, IDisposable
 {
@@ -14,13 +15,17 @@ public sealed class FileDisk : IDisk, IDisposable
     private const int SharingViolationOnWindows = unchecked((int)0x80070020);
     private const int CheckIntervalMs = 1_000;
 
+    // Without FileShare.Delete, Windows lets nobody delete, move or replace an open file.
+    private const FileShare Sharing = FileShare.ReadWrite;
+
     private readonly string _directory;
     private readonly Action<DiskCompletion> _completed;
     private readonly SafeFileHandle _lock;
-    private readonly Dictionary<string, SafeFileHandle> _handles = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, FileIdentity> _files = new(StringComparer.Ordinal);
     private readonly WorkQueue<DiskOp> _queue = new();
     private readonly Preallocator _preallocator = new();
     private readonly Thread _thread;
+    private volatile FileIdentity? _stateDirectory;
     private string? _syncFailure;
     private string? _loss;
     private long _checkAtMs = Environment.TickCount64 + CheckIntervalMs;
@@ -54,8 +59,8 @@ public sealed class FileDisk : IDisk, IDisposable
     /// </summary>
     internal Action? OnCompletionsReported { private get; set; }
 
-    /// <summary>The full path of an <see cref="EngineMarker"/>, without which a restart would not find these files.</summary>
-    internal string? Marker { private get; init; }
+    /// <summary>The <see cref="EngineMarker"/>, without which a restart would not find these files.</summary>
+    internal FileIdentity? Marker { private get; init; }
 
     /// <summary>Called once on the disk thread when a file was deleted or replaced, with a line that says which.</summary>
     internal Action<string>? OnFileLost { private get; set; }
@@ -69,6 +74,10 @@ public sealed class FileDisk : IDisk, IDisposable
     /// <summary>Queues one operation. Throws <see cref="ObjectDisposedException"/> after <see cref="Dispose"/>.</summary>
     public void Submit(in DiskOp op) =>
         ObjectDisposedException.ThrowIf(!_queue.TryAdd(op, wakes: OnCompletionsReported is null), this);
+
+    /// <summary>Checks the directory of an on-disk state like this disk's own files, because the log builds on it.</summary>
+    internal void RequireStateDirectory(string path) =>
+        _stateDirectory ??= new(path, OperatingSystem.IsWindows() ? null : FileSync.OpenOnUnix(path));
 
     /// <summary>Wakes the disk thread for the queued operations.</summary>
     internal void Wake() => _queue.Wake();
@@ -85,11 +94,12 @@ public sealed class FileDisk : IDisk, IDisposable
 
         _queue.Complete();
         _thread.Join();
-        foreach (SafeFileHandle handle in _handles.Values)
+        foreach (FileIdentity file in _files.Values)
         {
-            handle.Dispose();
+            file.Open!.Dispose();
         }
 
+        _stateDirectory?.Open?.Dispose();
         _lock.Dispose();
     }
 
@@ -136,7 +146,7 @@ public sealed class FileDisk : IDisk, IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException)
         {
-            throw new DataFolderException(directory, "cannot be used: " + e.Message, e);
+            throw DataFolderException.Unusable(directory, e);
         }
     }
 
@@ -191,28 +201,36 @@ public sealed class FileDisk : IDisk, IDisposable
         return _queue.TryTake(out op);
     }
 
-    // Runs between operations, so it never sees one of this disk's own renames or deletions half done. Nothing that was
-    // acknowledged depends on a temporary file.
+    // Runs on the disk thread, so it never sees one of this disk's own renames or deletions half done.
     private void CheckFiles()
     {
-        if (_loss is null)
+        if (_loss is null && FindLostFile() is { } lost)
         {
-            string? lost = _handles
-                .Where(static open => !open.Key.EndsWith(".tmp", StringComparison.Ordinal))
-                .Select(open => (Path: Path.Combine(_directory, open.Key), Handle: open.Value))
-                .FirstOrDefault(static file => FileIdentity.IsLost(file.Path, file.Handle)).Path;
-            if (lost is null && Marker is not null && FileIdentity.IsLost(Marker, open: null))
-            {
-                lost = Marker;
-            }
-            if (lost is not null)
-            {
-                _loss = $"{lost} was deleted, moved or replaced";
-                OnFileLost?.Invoke(_loss);
-            }
+            _loss = $"{lost.Path} was deleted, moved or replaced";
+            OnFileLost?.Invoke(_loss);
         }
 
         _checkAtMs = Environment.TickCount64 + CheckIntervalMs;
+    }
+
+    // Every segment and snapshot is open, because the server has read or written it. Nothing that was acknowledged depends on a
+    // temporary file.
+    private FileIdentity? FindLostFile()
+    {
+        foreach (FileIdentity file in _files.Values)
+        {
+            if (!file.Path.EndsWith(".tmp", StringComparison.Ordinal) && file.IsLost())
+            {
+                return file;
+            }
+        }
+
+        if (Marker?.IsLost() is true)
+        {
+            return Marker;
+        }
+
+        return _stateDirectory?.IsLost() is true ? _stateDirectory : null;
     }
 
     private DiskCompletion ExecuteWithRetries(in DiskOp op)
@@ -248,7 +266,7 @@ public sealed class FileDisk : IDisk, IDisposable
                 // A deleted directory is reported as such, not as the error that it causes.
                 CheckFiles();
                 _syncFailure = IsSync(op.Kind) ? e.Message : null;
-                return new(op.Ticket, StatusOf(op.Kind, e), Detail: e.Message);
+                return new(op.Ticket, StatusOf(op.Kind, e), Detail: DeniedAccess.DescribeForDataDirectory(_directory, e));
             }
         }
     }
@@ -270,8 +288,8 @@ public sealed class FileDisk : IDisk, IDisposable
             case DiskOpKind.List:
                 return new(op.Ticket, DiskStatus.Ok, Files: List(_directory));
             case DiskOpKind.Create:
-                _handles.Add(op.File.Name, PrivateFiles.OpenHandle(
-                    PathOf(op.File), FileMode.CreateNew, FileShare.ReadWrite | FileShare.Delete));
+                string path = PathOf(op.File);
+                _files.Add(op.File.Name, new(path, PrivateFiles.OpenHandle(path, FileMode.CreateNew, Sharing)));
                 break;
             case DiskOpKind.Size:
                 length = RandomAccess.GetLength(Open(op.File));
@@ -285,7 +303,12 @@ public sealed class FileDisk : IDisk, IDisposable
                 break;
             case DiskOpKind.Sync or DiskOpKind.SyncDirectory:
                 Sync(op);
-                break;
+
+                // Invariant: nothing is acknowledged with this server's help unless a restart would have found it, and all that
+                // it builds on, at some time after it was durable. Every acknowledgement waits for a sync, and writes and syncs
+                // succeed on a deleted file. So the check follows the sync, and precedes its completion.
+                CheckFiles();
+                return new(op.Ticket, _loss is null ? DiskStatus.Ok : DiskStatus.Failed, Detail: _loss);
             case DiskOpKind.Preallocate:
                 _preallocator.Extend(op.File, Open(op.File), op.Length);
                 break;
@@ -324,21 +347,20 @@ public sealed class FileDisk : IDisk, IDisposable
 
     private SafeFileHandle Open(FileId file)
     {
-        if (!_handles.TryGetValue(file.Name, out SafeFileHandle? handle))
+        if (!_files.TryGetValue(file.Name, out FileIdentity? open))
         {
-            handle = File.OpenHandle(
-                PathOf(file), FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
-            _handles.Add(file.Name, handle);
+            open = new(PathOf(file), File.OpenHandle(PathOf(file), FileMode.Open, FileAccess.ReadWrite, Sharing));
+            _files.Add(file.Name, open);
         }
 
-        return handle;
+        return open.Open!;
     }
 
     private void Close(FileId file)
     {
-        if (_handles.Remove(file.Name, out SafeFileHandle? handle))
+        if (_files.Remove(file.Name, out FileIdentity? open))
         {
-            handle.Dispose();
+            open.Open!.Dispose();
         }
     }
 

@@ -1,54 +1,55 @@
-using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
 namespace RaftSim.Runtime;
 
-/// <summary>Detects files that were deleted or replaced while they are open. Writes to such a file still succeed.</summary>
-internal static partial class FileIdentity
+/// <summary>Detects that a file or directory was deleted or replaced while it is open. Writes to it still succeed.</summary>
+/// <param name="Path">The full path.</param>
+/// <param name="Open">The open file; <see langword="null"/> if any file at the path will do.</param>
+internal sealed record FileIdentity(string Path, SafeFileHandle? Open)
 {
-    // AT_EMPTY_PATH and STATX_INO. Source: statx(2).
-    private const int EmptyPath = 0x1000;
-    private const uint Inode = 0x100;
+    private const int NoEntryErrno = 2;
+    private const int NotDirectoryErrno = 20;
 
-    /// <summary>Whether a path certainly leads to no file, or to another one. False if an I/O error leaves that open.</summary>
-    /// <param name="path">The full path.</param>
-    /// <param name="open">The file, which nobody writes meanwhile; <see langword="null"/> if any file will do.</param>
-    public static bool IsLost(string path, SafeFileHandle? open)
+    private readonly FileStatus? _status = Open is null ? FileStatus.Of(Path) : FileStatus.Of(Open);
+
+    /// <summary>
+    /// Whether the path certainly leads to no file, or to another one. False if an I/O error leaves that open. This runs at every
+    /// sync, so on Linux and Windows it is one system call while the file is in place.
+    /// </summary>
+    public bool IsLost()
     {
         try
         {
-            using SafeFileHandle found =
-                File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
-            return open is not null && !AreSameFile(open, found);
+            if (OperatingSystem.IsWindows())
+            {
+                // Windows replaces no file that is open without FileShare.Delete.
+                _ = File.GetAttributes(Path);
+                return false;
+            }
+
+            if (_status is { } known && FileStatus.Of(Path)?.Inode == known.Inode)
+            {
+                return false;
+            }
+
+            using SafeFileHandle found = FileSync.OpenOnUnix(Path);
+            return Open is not null && AreDifferent(Open, found);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return e is FileNotFoundException or DirectoryNotFoundException;
+            return e is FileNotFoundException or DirectoryNotFoundException or { HResult: NoEntryErrno or NotDirectoryErrno };
         }
     }
 
-    private static bool AreSameFile(SafeFileHandle one, SafeFileHandle other) =>
-        InodeOf(one) is { } inode && InodeOf(other) is { } otherInode
-            ? inode == otherInode
-            : File.GetCreationTimeUtc(one) == File.GetCreationTimeUtc(other);
-
-    // On Linux, .NET derives the creation time from the modification time, which a copy can preserve.
-    private static (ulong Device, ulong Number)? InodeOf(SafeFileHandle file)
+    private static bool AreDifferent(SafeFileHandle one, SafeFileHandle other)
     {
-        // struct statx is the same on all architectures: stx_ino is at byte 32, and the device at byte 136.
-        ulong[] status = new ulong[32];
-        try
+        if (FileStatus.Of(one) is { } status && FileStatus.Of(other) is { } otherStatus)
         {
-            bool hasStatus = OperatingSystem.IsLinux() && Statx(file, "", EmptyPath, Inode, status) == 0;
-            return hasStatus ? (status[136 / sizeof(ulong)], status[32 / sizeof(ulong)]) : null;
+            return status.Inode != otherStatus.Inode;
         }
-        catch (EntryPointNotFoundException)
-        {
-            // Before glibc 2.28 and musl 1.2.5.
-            return null;
-        }
-    }
 
-    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Statx(SafeFileHandle file, string path, int flags, uint mask, [Out] ulong[] status);
+        // On Linux, .NET derives the creation time from the modification time, which may change between two readings.
+        DateTime created = File.GetCreationTimeUtc(one);
+        return File.GetCreationTimeUtc(other) != created && File.GetCreationTimeUtc(one) == created;
+    }
 }

@@ -10,8 +10,10 @@ namespace RaftSim.Runtime;
 /// </summary>
 internal static partial class FileSync
 {
+    /// <summary>EACCES.</summary>
+    internal const int AccessDeniedErrno = 13;
+
     private const int InterruptedErrno = 4;
-    private const int AccessDeniedErrno = 13;
     private const int FullFsyncCommand = 51; // macOS: F_FULLFSYNC; its fsync leaves the data in the drive's cache.
     private const int LinuxCloseOnExec = 0x80000;
     private const int MacCloseOnExec = 0x1000000;
@@ -45,15 +47,16 @@ internal static partial class FileSync
             return;
         }
 
-        int descriptor = Open(directory, CloseOnExec);
-        if (descriptor < 0)
-        {
-            int errno = Marshal.GetLastPInvokeError();
-            throw new IOException($"{DescribeErrno(errno)}: {directory}", errno);
-        }
-
-        using SafeFileHandle handle = new(descriptor, ownsHandle: true);
+        using SafeFileHandle handle = OpenOnUnix(directory);
         FsyncOrThrow(handle, directory, isDirectory: true);
+    }
+
+    /// <summary>Opens a file, or a directory, which .NET refuses. Throws <see cref="IOException"/> with the errno.</summary>
+    internal static SafeFileHandle OpenOnUnix(string path)
+    {
+        int descriptor = Open(path, CloseOnExec);
+        int errno = ErrnoOf(descriptor);
+        return errno == 0 ? new(descriptor, ownsHandle: true) : throw new IOException($"{DescribeErrno(errno)}: {path}", errno);
     }
 
     /// <summary>

@@ -51,7 +51,7 @@ internal sealed class ReadOnlyFileDisk : IDisk, IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _completions.Enqueue(new(op.Ticket, DiskStatus.Failed, Detail: e.Message));
+            _completions.Enqueue(new(op.Ticket, DiskStatus.Failed, Detail: DeniedAccess.DescribeForDataDirectory(_directory, e)));
         }
     }
 
@@ -80,7 +80,7 @@ internal sealed class ReadOnlyFileDisk : IDisk, IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new DataFolderException(directory, "cannot be read: " + e.Message, e);
+            throw new DataFolderException(directory, "cannot be read: " + DeniedAccess.DescribeForDataDirectory(directory, e), e);
         }
     }
 

@@ -9,7 +9,8 @@ public sealed partial class ServerHost
     /// call it at every start: servers that have lost their disks would then form an empty cluster. Throws
     /// <see cref="DataFolderException"/> if the directory cannot be read or written.
     /// </summary>
-    /// <param name="dataFolder">The server's <see cref="RaftServerOptions.DataFolder"/>. It is created if it is missing.</param>
+    /// <param name="dataFolder">The server's <see cref="RaftServerOptions.DataFolder"/>. If it is missing, it is created,
+    /// and only this process's user can use it.</param>
     /// <returns><see langword="false"/> if the directory already belongs to a cluster. Nothing has changed then.</returns>
     public static bool InitCluster(string dataFolder)
     {
@@ -39,7 +40,7 @@ public sealed partial class ServerHost
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new DataFolderException(Path.GetFullPath(dataFolder), "cannot be used: " + e.Message, e);
+            throw DataFolderException.Unusable(Path.GetFullPath(dataFolder), e);
         }
     }
 }

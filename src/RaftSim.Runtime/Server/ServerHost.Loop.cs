@@ -160,8 +160,14 @@ public sealed partial class ServerHost
         }
 
         DeliverEvents();
-        if (_node.IsStarted)
+        if (_node.IsStarted && !_started.Task.IsCompleted)
         {
+            // Not earlier: a state machine may create its directory anew when it opens it.
+            if (_stateMachine is IDiskStateMachine)
+            {
+                (_disk as FileDisk)?.RequireStateDirectory(_resources.StateDirectory);
+            }
+
             _started.TrySetResult();
         }
 

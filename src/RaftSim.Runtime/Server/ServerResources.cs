@@ -20,12 +20,14 @@ internal sealed record ServerResources(
     /// <summary>The link for injecting network partitions; <see langword="null"/> if there is none.</summary>
     public ServerLink? Link { get; init; }
 
+    /// <summary>The full path of the directory of an on-disk state machine.</summary>
+    public string StateDirectory => Path.GetFullPath(Path.Combine(EngineDirectory(), "state"));
+
     /// <summary>Creates the directory of an on-disk state machine if it does not exist, and returns its path.</summary>
     public string CreateStateDirectory()
     {
-        string directory = Path.GetFullPath(Path.Combine(EngineDirectory(), "state"));
-        PrivateFiles.CreateDirectory(directory);
-        return directory;
+        PrivateFiles.CreateDirectory(StateDirectory);
+        return StateDirectory;
     }
 
     /// <summary>Returns the factories that the options describe.</summary>
@@ -112,7 +114,7 @@ internal sealed record ServerResources(
         return new FileDisk(Path.Combine(directory, EngineMarker.ServerDirectory), completed)
         {
             Intercept = options.InterceptDisk,
-            Marker = Path.GetFullPath(Path.Combine(directory, EngineMarker.FileName)),
+            Marker = new(Path.GetFullPath(Path.Combine(directory, EngineMarker.FileName)), Open: null),
         };
     }
 

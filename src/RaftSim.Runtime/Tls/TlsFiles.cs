@@ -91,7 +91,7 @@ internal sealed class TlsFiles
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
         {
-            _problems.Check(false, name, path, $"must be a file that can be read: {e.Message}");
+            _problems.Check(false, name, path, $"must be a file that can be read: {DeniedAccess.DescribeForFile(path, e)}");
         }
 
         return null;

@@ -1,4 +1,5 @@
 using RaftSim.Runtime;
+using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
@@ -62,21 +63,38 @@ public sealed class LostFilesTests : IDisposable
         await cluster.StabilizeAsync();
     }
 
+    [TheoryOn(Systems.Unix)]
+    [InlineData(Engines.Builtin, 1)]
+    [InlineData(Engines.Builtin, 3)]
+    [InlineData(Engines.DotNext, 1)]
+    [InlineData(Engines.DotNext, 3)]
+    public async Task No_write_is_acknowledged_after_all_directories_are_gone(string engine, int servers)
+    {
+        string parent = Path.Combine(_directory.Path, "cluster");
+        await using LocalCluster cluster = await StartAsync(servers, parent, engine);
+        (LocalServer leader, _) = await cluster.StabilizeAsync();
+
+        Directory.Move(parent, parent + ".old");
+
+        Assert.IsType<ErrorReply>(await leader.RequestAsync(SumMachine.Add(1)).DefaultTimeout());
+    }
+
     // A link to itself fails with ELOOP, which stands for any error that does not prove the file to be gone.
     [FactOn(Systems.Unix)]
     public void Neither_a_symbolic_link_nor_an_IO_error_is_a_loss()
     {
         string file = Path.Combine(_directory.Path, "file");
         using FileStream open = new(file, FileMode.CreateNew, FileAccess.Write, FileShare.ReadWrite);
+        FileIdentity identity = new(file, open.SafeFileHandle);
         File.Move(file, file + ".moved");
-        Assert.True(FileIdentity.IsLost(file, open.SafeFileHandle));
+        Assert.True(identity.IsLost());
 
         File.CreateSymbolicLink(file, file + ".moved");
-        Assert.False(FileIdentity.IsLost(file, open.SafeFileHandle));
+        Assert.False(identity.IsLost());
 
         File.Delete(file);
         File.CreateSymbolicLink(file, file);
-        Assert.False(FileIdentity.IsLost(file, open.SafeFileHandle));
+        Assert.False(identity.IsLost());
     }
 
     private static string[] Files(string directory, string pattern) =>

@@ -252,6 +252,20 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await RequireRefusalAsync(server, "the state on disk belongs to another data directory");
     }
 
+    [TheoryOn(Systems.Unix)]
+    [ClassData(typeof(Engines))]
+    public async Task No_write_is_acknowledged_after_the_directory_of_the_state_was_replaced(string engine)
+    {
+        LocalServer server = await StartAsync(engine);
+        await AddAsync(server, times: 1);
+        string state = Path.GetDirectoryName(StateFile)!;
+
+        Directory.Move(state, state + ".old");
+        Directory.CreateDirectory(state);
+
+        Assert.IsType<ErrorReply>(await AskAsync(server, SumMachine.Add(1)));
+    }
+
     // A state machine is woken after a restart, although no command follows its checkpoint.
     [Fact]
     public async Task A_state_on_disk_is_woken_after_a_restart()
