@@ -14,6 +14,13 @@ public sealed class InstallationTests
     public void A_cluster_returns_with_its_volumes(int servers) =>
         Assert.Contains(Play(servers, InstallationFaults.LoseVolumes), static code => code.Reason == ReasonCode.NotInitialized);
 
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(5)]
+    public void A_normal_first_start_warns_of_no_withdrawn_request(int servers) => Assert.DoesNotContain(
+        new EventCode(EventAction.FormCluster, EventPhase.Refused), Play(servers, static (cluster, _) => cluster.Form()));
+
     [Fact]
     public void A_removed_server_is_refused_until_an_operator_brings_it_back() =>
         Assert.Contains(Play(3, InstallationFaults.RemoveAndReturn), static code => code.Reason == ReasonCode.Removed);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftSim.Cli.Settings;
 using RaftSim.DotNext;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -15,12 +16,17 @@ internal sealed class StoredLog
 
     private readonly Terminal _terminal;
     private readonly string _pathArgument;
+
+    // The option or variable with its value, for errors.
+    private readonly string _setting;
     private readonly bool _isDotNext;
     private long _reportedAt;
 
-    /// <summary>Takes the path of the data directory as the user typed it.</summary>
+    /// <summary>Takes the path of the data directory as the user typed it, or else from the settings of a server.</summary>
     public StoredLog(Terminal terminal, string? directory)
     {
+        SettingValues? settings = directory is null ? SettingValues.Read([], terminal) : null;
+        directory ??= settings!.TextOrNull(KnownSettings.DataDir);
         if (string.IsNullOrEmpty(directory))
         {
             throw new UsageException("--data-dir: must be given");
@@ -28,6 +34,7 @@ internal sealed class StoredLog
 
         _terminal = terminal;
         _pathArgument = directory;
+        _setting = $"{settings?.NameOf(KnownSettings.DataDir) ?? "--data-dir"} \"{directory}\"";
         FullPath = OptionFile.PathOf(directory, terminal.CurrentDirectory);
         _reportedAt = terminal.Time.GetTimestamp();
         _isDotNext = OfflineLog.IsIn(FullPath);
@@ -36,7 +43,7 @@ internal sealed class StoredLog
         if (new DirectoryInfo(FullPath) is { Name: EngineMarker.ServerDirectory, Parent: { } parent }
             && EngineMarker.Read(parent.FullName) is not null)
         {
-            throw new UsageException($"--data-dir \"{directory}\": must be the whole data directory, {parent.FullName}");
+            throw new UsageException($"{_setting}: must be the whole data directory, {parent.FullName}");
         }
     }
 
@@ -80,7 +87,7 @@ internal sealed class StoredLog
         if (reading.Segments.Count == 0)
         {
             RejectParentOfServers();
-            throw new UsageException($"--data-dir \"{_pathArgument}\": {DescribeMissingLog()}");
+            throw new UsageException($"{_setting}: {DescribeMissingLog()}");
         }
 
         if (DotNext is { } log)
@@ -101,7 +108,7 @@ internal sealed class StoredLog
             && Directory.EnumerateDirectories(FullPath, "*", new EnumerationOptions()).Order(StringComparer.Ordinal)
                 .FirstOrDefault(HasLog) is { } server)
         {
-            throw new UsageException($"--data-dir \"{_pathArgument}\": must be the directory of one server, such as "
+            throw new UsageException($"{_setting}: must be the directory of one server, such as "
                 + Path.Combine(_pathArgument, Path.GetFileName(server)));
         }
     }
@@ -126,7 +133,7 @@ internal sealed class StoredLog
         }
         catch (ServerFailedException e)
         {
-            throw new UsageException($"--data-dir \"{_pathArgument}\": {e.Message}", e);
+            throw new UsageException($"{_setting}: {e.Message}", e);
         }
         catch (InvariantException e) when (server.Snapshot is { } snapshot)
         {
@@ -136,9 +143,9 @@ internal sealed class StoredLog
 
     // The checksums of the snapshot are correct, so it is as its server wrote it.
     private UsageException Unreadable(string snapshot, InvariantException cause) =>
-        new($"--data-dir \"{_pathArgument}\": {snapshot}: {cause.Message}; use the release that has written it", cause);
+        new($"{_setting}: {snapshot}: {cause.Message}; use the release that has written it", cause);
 
-    private UsageException Corrupted(LogDamage corruption) => new($"--data-dir \"{_pathArgument}\": {corruption}");
+    private UsageException Corrupted(LogDamage corruption) => new($"{_setting}: {corruption}");
 
     private static bool HasLog(string directory) =>
         Directory.EnumerateFiles(directory, "log-*.seg", new EnumerationOptions()).Any();

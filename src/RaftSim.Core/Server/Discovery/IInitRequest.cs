@@ -6,8 +6,17 @@ namespace RaftSim.Server;
 /// </summary>
 internal interface IInitRequest
 {
+    /// <summary>The data directory as an argument for a shell, for advice.</summary>
+    string QuotedDirectory { get; }
+
     /// <summary>Whether the data directory has a request that has not expired.</summary>
     bool IsPending();
+
+    /// <summary>
+    /// Describes the date of the latest request that does not count because of it; <see langword="null"/> if there is none. The
+    /// text follows the words "is dated", and stays the same while the request does.
+    /// </summary>
+    string? DescribeExpiredDate();
 
     /// <summary>Deletes the request durably. Returns whether it was pending.</summary>
     bool Withdraw();

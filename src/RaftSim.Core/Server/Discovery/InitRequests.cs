@@ -6,6 +6,8 @@ namespace RaftSim.Server;
 /// </summary>
 internal sealed class InitRequests(ThisServer self, Reporter events, MemberDirectory members)
 {
+    // The other initial peers that have announced an empty log.
+    private readonly SortedSet<ServerAddress> _emptyPeers = [];
     private MonoTime? _peerRequestAt;
     private MonoTime? _dataHeardAt;
     private MonoTime? _knownSince;
@@ -15,6 +17,9 @@ internal sealed class InitRequests(ThisServer self, Reporter events, MemberDirec
 
     /// <summary>Whether this server's own request was pending at the latest <see cref="Poll"/>.</summary>
     public bool HasOwn { get; private set; }
+
+    /// <summary>The date of a request that was ignored at the latest <see cref="Poll"/>, as a text.</summary>
+    public string? ExpiredDate { get; private set; }
 
     /// <summary>
     /// Since when a bootstrap has been permitted without interruption; <see langword="null"/> if it is not. A server without a
@@ -27,6 +32,10 @@ internal sealed class InitRequests(ThisServer self, Reporter events, MemberDirec
         self.Options is { InitRequest: not null, MayBootstrap: true } && self.HasEmptyLog && self.Cluster.IsNone
         && _knownSince is null && !IsRecent(_dataHeardAt);
 
+    // Whether this server has done its part for a bootstrap. The first data that it then hears of is that of the new cluster.
+    private bool HasAgreed => _emptyPeers.Count > 0 && _emptyPeers.Count >= self.Options.Peers.Count - 1
+        && _knownSince is { } since && self.HandledAt >= self.Listening.Deadline(since, self.Options.FormationDelay);
+
     /// <summary>Reads this server's own request.</summary>
     public void Poll()
     {
@@ -37,6 +46,7 @@ internal sealed class InitRequests(ThisServer self, Reporter events, MemberDirec
         }
 
         HasOwn = request.IsPending();
+        ExpiredDate = HasOwn ? null : request.DescribeExpiredDate();
         if (HasOwn && !self.Options.MayBootstrap)
         {
             Withdraw("it is not one of the initial peers");
@@ -74,12 +84,17 @@ internal sealed class InitRequests(ThisServer self, Reporter events, MemberDirec
             // The request may be newer than the latest poll.
             if (!IsRecent(_dataHeardAt))
             {
-                Withdraw($"the server at {envelope.FromAddress} has data");
+                Withdraw($"the server at {envelope.FromAddress} has data", isFulfilled: HasAgreed);
             }
 
             _dataHeardAt = self.HandledAt;
             _peerRequestAt = null;
+            _emptyPeers.Clear();
             Update();
+        }
+        else if (members.IsInitialPeer(envelope.FromAddress) && !envelope.FromAddress.IsSameAs(self.Options.Address))
+        {
+            _emptyPeers.Add(envelope.FromAddress);
         }
     }
 
@@ -104,15 +119,21 @@ internal sealed class InitRequests(ThisServer self, Reporter events, MemberDirec
     {
         if (IsAwaited && self.Listening.Elapsed(self.StartedAt, self.HandledAt) >= self.Options.FormationDelay)
         {
-            events.ReportRefusal(EventAction.FormCluster, ReasonCode.NotInitialized,
-                $"{self.Options.Name} {MembershipRemedies.HasNoData}. {MembershipRemedies.ForNoData}", self.Id);
+            MembershipReason reason = DescribeAwaited();
+            events.ReportRefusal(
+                EventAction.FormCluster, ReasonCode.NotInitialized, $"{reason.Message}. {reason.Remedy}", self.Id);
         }
     }
 
-    private void Withdraw(string cause)
+    /// <summary>Returns the cause and the remedies for a server that <see cref="IsAwaited"/>.</summary>
+    public MembershipReason DescribeAwaited() => new(
+        MembershipReasonKind.Empty, self.Options.Address, $"{self.Options.Name} {MembershipRemedies.DescribeNoData(ExpiredDate)}",
+        MembershipRemedies.ForNoData(self.Options.InitRequest!.QuotedDirectory));
+
+    private void Withdraw(string cause, bool isFulfilled = false)
     {
         HasOwn = false;
-        if (self.Options.InitRequest!.Withdraw())
+        if (self.Options.InitRequest!.Withdraw() && !isFulfilled)
         {
             events.Raise(ServerEventKind.Refused, new(EventAction.FormCluster, EventPhase.Refused),
                 $"{self.Options.Name} withdraws the request for a new cluster, because {cause}", self.Id);

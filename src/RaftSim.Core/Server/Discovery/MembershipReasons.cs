@@ -11,14 +11,14 @@ internal sealed class MembershipReasons(ThisServer self, MemberDirectory members
 {
     private const int ReasonsMax = 1_000;
 
-    // They name no server, because clients without a token get them, too.
-    private static readonly ErrorReply _empty =
-        Outside(ReasonCode.NotInitialized, $"this server {MembershipRemedies.HasNoData}. {MembershipRemedies.ForNoData}");
-
+    // These errors name no server and no path, because clients without a token get them, too.
     private static readonly ErrorReply _removed = Outside(ReasonCode.Removed,
         "this server was removed from its cluster, and stays out. Use another server, and run 'raftsim status' for the remedy.");
 
     private readonly SortedDictionary<(MembershipReasonKind, ServerAddress, ReasonCode), Evidence> _evidence = [];
+
+    // The host recognizes an unchanged error by its reference.
+    private (string? ExpiredDate, ErrorReply Error)? _empty;
 
     /// <summary>Whether this server follows a leader or leads other voters, so that it is not outside its cluster.</summary>
     public bool IsInCluster => !self.Raft.Leader.IsNone && !self.LeadsAlone;
@@ -30,7 +30,7 @@ internal sealed class MembershipReasons(ThisServer self, MemberDirectory members
     /// <summary>The error for requests while only an operator can give this server a leader; otherwise null.</summary>
     public ErrorReply? OutsideError => self.IsStarted switch
     {
-        true when requests.IsAwaited => _empty,
+        true when requests.IsAwaited => EmptyError(),
         true when IsRemoved => _removed,
         _ => null,
     };
@@ -41,7 +41,7 @@ internal sealed class MembershipReasons(ThisServer self, MemberDirectory members
         .. _evidence.Values.Where(one => IsCurrent(one, now)).Select(static one => one.Reason)
             .Concat(IsInCluster ? [] : DescribeMissedRecovery().Concat(contacts.Missing(now).Select(DescribeMissing)))
             .Concat(self.Raft.Leader.IsNone ? DescribeEmptyVoters(now) : [])
-            .Concat(requests.IsAwaited ? [DescribeEmpty()] : [])
+            .Concat(requests.IsAwaited ? [requests.DescribeAwaited()] : [])
             .OrderBy(static reason => reason.Kind),
     ];
 
@@ -108,6 +108,17 @@ internal sealed class MembershipReasons(ThisServer self, MemberDirectory members
     private static ErrorReply Outside(ReasonCode code, string cause) =>
         new(ServerErrorKind.NoLeader, ErrorPrefix.NoLeaderWithCauses + cause) { Reason = code };
 
+    private ErrorReply EmptyError()
+    {
+        if (_empty is not { } cached || !string.Equals(cached.ExpiredDate, requests.ExpiredDate, StringComparison.Ordinal))
+        {
+            string cause = $"this server {MembershipRemedies.DescribeNoData(requests.ExpiredDate)}";
+            _empty = (requests.ExpiredDate, Outside(ReasonCode.NotInitialized, $"{cause}. {MembershipRemedies.ForNoData(null)}"));
+        }
+
+        return _empty.Value.Error;
+    }
+
     private bool IsCurrent(Evidence evidence, MonoTime now) =>
         self.Listening.Elapsed(evidence.At, now) <= self.Options.FailureTimeout && evidence.Reason.Kind switch
         {
@@ -142,9 +153,6 @@ internal sealed class MembershipReasons(ThisServer self, MemberDirectory members
                 + "permanently lost, recover again: raftsim help lost-quorum");
         }
     }
-
-    private MembershipReason DescribeEmpty() =>
-        new(Empty, self.Options.Address, $"{self.Options.Name} {MembershipRemedies.HasNoData}", MembershipRemedies.ForNoData);
 
     private MembershipReason DescribeMissing(ServerAddress address) => new(
         Waiting, address, JoinAttempt.DescribeSilence(address, self.Options.Address),

@@ -15,6 +15,9 @@ internal sealed class SimInitRequest(Func<Duration> clock) : IInitRequest
     /// <summary>Whether the directory has a pending request that its server has read.</summary>
     public bool IsKnown { get => field && clock() < EndsAt; private set; }
 
+    /// <inheritdoc/>
+    public string QuotedDirectory => "DIR";
+
     /// <summary>Creates a request. One with a short lifetime stands for a request that is almost an hour old.</summary>
     public void Create(Duration lifetime)
     {
@@ -29,6 +32,9 @@ internal sealed class SimInitRequest(Func<Duration> clock) : IInitRequest
         IsKnown = true;
         return IsKnown;
     }
+
+    /// <summary>Returns <see langword="null"/>, because a simulated request has no date.</summary>
+    public string? DescribeExpiredDate() => null;
 
     /// <inheritdoc/>
     public bool Withdraw()

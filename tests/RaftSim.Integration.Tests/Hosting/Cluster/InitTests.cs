@@ -13,7 +13,7 @@ public sealed class InitTests
 {
     private const string NoData = "has no data, and has found no cluster";
     private const string Advice =
-        NoData + @"\. If it had data, .* bring that back; .* help missing-data\..* Only to create .* 'raftsim storage init";
+        NoData + @"\..* If it had data, .* bring that back; .* help missing-data\..* Only to create .* 'raftsim storage init";
     private const string Withdraws = "withdraws the request for a new cluster, because ";
     private const string UpgradeStep = "no longer exists: remove it. A server that has its data needs nothing else.";
 
@@ -35,13 +35,16 @@ public sealed class InitTests
         await servers.StartAllAsync("s1", "s2");
         ServerHost last = await servers.StartAsync("s3", static options => options.RequestTimeout = Duration.Seconds(1));
 
-        Assert.Matches(Advice, (await EventAsync("s1", NoData)).Event.Text);
+        string logged = (await EventAsync("s1", NoData)).Event.Text;
+        Assert.Matches(Advice, logged);
+        Assert.Contains($"--data-dir {ShellArgument.Quote(servers.PathOf("s1"))}'", logged, StringComparison.Ordinal);
         HealthCheckResult health = await TestBed.CheckHealthAsync(last, Wait.Timeout);
         Assert.Equal(HealthStatus.Unhealthy, health.Status);
         Assert.Matches(Advice, health.Description);
         RaftRequestException failure = await Assert.ThrowsAsync<RaftRequestException>(() => last.GetAutopilotAsync());
         Assert.Equal(RaftRequestError.NoLeader, failure.Error);
         Assert.Matches(Advice, failure.Message);
+        Assert.DoesNotContain("--data-dir", failure.Message, StringComparison.Ordinal);
         ServerReply stale = await last.RequestAsync(new QueryRequest(new byte[1], Stale: true)).DefaultTimeout();
         Assert.Matches(Advice, Assert.IsType<ErrorReply>(stale).Text);
         await servers.WaitForStatusAsync("s2", 3, NoData, "bring that back", "raftsim storage init");
@@ -133,8 +136,45 @@ public sealed class InitTests
         File.WriteAllBytes(Path.Combine(directory.Path, "init-script.sh"), []);
         InitFile request = new(directory.Path);
 
+        Assert.Equal(isPending, request.DescribeExpiredDate() is null);
         Assert.Equal((isPending, isPending), (request.IsPending(), request.Withdraw()));
         Assert.Equal(["init-script.sh"], Directory.GetFiles(directory.Path).Select(Path.GetFileName), StringComparer.Ordinal);
+    }
+
+    // Few file systems store such a date, but tmpfs does.
+    [FactOn(Systems.Linux)]
+    public async Task A_request_with_a_date_beyond_9999_is_ignored()
+    {
+        string directory = Path.Combine("/dev/shm", Path.GetRandomFileName());
+        try
+        {
+            InitFile request = new(directory);
+            request.Create();
+            await using ChildServer touch = ChildServer.Run(directory, "sh", "-c", "touch -d @300000000000 init-*");
+            Assert.Equal(0, await touch.EndAsync());
+
+            Assert.Equal((false, "outside the years 1 to 9999"), (request.IsPending(), request.DescribeExpiredDate()));
+        }
+        finally
+        {
+            Directory.Delete(directory, recursive: true);
+        }
+    }
+
+    [Fact]
+    public async Task A_server_says_why_it_ignores_a_request_until_it_gets_a_new_one()
+    {
+        await using Machines servers = new(Engines.Builtin, ["s1"], []);
+        servers.Init("s1");
+        File.SetLastWriteTimeUtc(servers.RequestsOf("s1")[0], new DateTime(2020, 1, 2, 3, 4, 5, DateTimeKind.Utc));
+
+        await servers.StartAsync("s1");
+
+        const string Cause = "is dated 2020-01-02T03:04:05Z, over an hour before the system date";
+        Assert.Matches(Advice, (await EventAsync("s1", Cause)).Event.Text);
+        await servers.WaitForStatusAsync("s1", 3, Cause);
+        servers.Init("s1");
+        await servers.StabilizeAsync("s1");
     }
 
     [Fact]
