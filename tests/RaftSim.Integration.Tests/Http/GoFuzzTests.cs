@@ -14,7 +14,7 @@ public sealed class GoFuzzTests
     private static readonly string[] _bodies =
     [
         """{"CleanupDeadServers":true,"LastContactThreshold":"200ms","MaxTrailingLogs":250,"ServerStabilizationTime":"1m1.5s"}""",
-        """ { "minquorum" : 3, "ModifyIndex": null, "other": [1.5e-3, -0, {"a": "\"}\u00e9\n"}, [], false], "": {} } rest""",
+        """ { "minquorum" : 3, "ModifyIndex": null, "\u004daxTrailingLogs": 0, "CleanupDeadServers": false } [1.5e-3, {}]""",
     ];
 
     // Any body gives settings or one line, with at most 200 bytes of memory for each byte.
