@@ -396,6 +396,31 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
             (await InProcess.EndAsync(0, _directory.Path, null, ["storage", command, "--data-dir", server, .. more])).Out;
     }
 
+    // After the save, the token "deleted" was deleted, and "newer" and "caller" were created. The latter restored the archive.
+    [Theory]
+    [InlineData("log", Engines.Builtin)]
+    [InlineData("log", Engines.DotNext)]
+    [InlineData("snapshot", Engines.Builtin)]
+    [InlineData("snapshot", Engines.DotNext)]
+    public async Task A_stored_restore_keeps_its_revocations(string place, string engine)
+    {
+        await Archives.ExtractStoredAsync($"own-restore-{place}-{engine}.tar.gz", _directory.Path);
+        await StartAsync(engine, servers: 1);
+        await using ApiServer api = await ApiServer.StartAsync(_servers[0], options => options.Access.Enabled = true);
+        Assert.Equal(["Bootstrap Token", "caller", "kept"], await TokenNamesAsync());
+
+        await using FileStream archive = File.OpenRead(Path.Combine(_directory.Path, "backup.snap"));
+        await new RaftClient(_servers[0]).RestoreAsync(archive).DefaultTimeout();
+
+        Assert.Equal(["Bootstrap Token", "kept"], await TokenNamesAsync());
+
+        async Task<IEnumerable<string>> TokenNamesAsync()
+        {
+            Reply tokens = await api.SendAsync("GET", "/v1/acl/tokens", null, ("X-Nomad-Token", Manager));
+            return Strings(JsonNode.Parse(tokens.Text), "Name").Order(StringComparer.Ordinal);
+        }
+    }
+
     // Release 0.14.0 has recovered s1 with s2 in its --peers, and neither has started since.
     [Theory]
     [ClassData(typeof(Engines))]
