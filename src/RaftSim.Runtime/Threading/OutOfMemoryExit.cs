@@ -17,8 +17,9 @@ internal sealed unsafe class OutOfMemoryExit
 
     private static OutOfMemoryExit? _installed;
 
-    // Not a Lock, which allocates when it is contended.
+#pragma warning disable MA0158 // A Lock allocates when it is contended.
     private readonly object _gate = new();
+#pragma warning restore MA0158
     private readonly byte[] _line = Encoding.UTF8.GetBytes(FormattableString.Invariant(
         $"error: out of memory, with a heap limit of {GC.GetGCMemoryInfo().TotalAvailableMemoryBytes >> 20} MiB")
         + ": give the process more memory\n");

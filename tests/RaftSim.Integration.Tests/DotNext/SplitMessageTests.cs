@@ -1,14 +1,13 @@
 using DotNext.Net.Cluster.Consensus.Raft;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftSim.DotNext;
-using RaftSim.Raft;
 using RaftSim.Runtime;
 using static RaftSim.Integration.Tests.DotNext.EngineHost;
 
 namespace RaftSim.Integration.Tests.DotNext;
 
 /// <summary>Tests every kind of DotNext's requests and responses, and the handshake, over streams with short reads.</summary>
-public sealed class SplitMessageTests : IAsyncLifetime
+public sealed class SplitMessageTests : IAsyncLifetime, IAsyncDisposable
 {
     private const long Term = 5;
 
@@ -34,7 +33,9 @@ public sealed class SplitMessageTests : IAsyncLifetime
         await _follower.StartAsync(StartRole.StandBy);
     }
 
-    public async Task DisposeAsync()
+    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
+
+    public async ValueTask DisposeAsync()
     {
         await _follower.DisposeAsync();
         await _leader.DisposeAsync();

@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.TestHost;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using RaftSim.Grpc;
@@ -143,7 +142,7 @@ public sealed class IgnoredProtectionTests
             add(builder.Services);
         });
 
-    private static async Task<string> RefusalAsync(IHost host) =>
+    private static async Task<string> RefusalAsync(WebApplication host) =>
         (await Assert.ThrowsAsync<ServerFailedException>(() => host.StartAsync())).Message;
 
     private static async Task<int> StatusOfAsync(WebApplication port)

@@ -102,7 +102,8 @@ public sealed class VarLockTests : IDisposable
     public async Task The_guard_kills_the_descendants_of_a_command_that_has_exited()
     {
         using ShellGuard guard = new();
-        using Process command = guard.Start(new("sh", ["-c", "sleep 600 &"]) { RedirectStandardOutput = true });
+        using Process command =
+            guard.Start(new("sh", ["-c", "sleep 600 &"]) { RedirectStandardOutput = true, UseShellExecute = false });
         await command.WaitForExitAsync().DefaultTimeout();
 
         guard.OnCommandExited();
