@@ -116,6 +116,10 @@ public sealed class EndpointExampleTests
             LocalServer first = cluster.Servers[0];
             switch (id)
             {
+                case "restoreSnapshot":
+                    object token = new { Type = "client", Policies = (string[])["dropped"] };
+                    await PutAsync("token", token, _secrets["management"].Allowed);
+                    break;
                 case "removeRaftPeer":
                     await cluster.Servers[3].KillAsync().DefaultTimeout();
                     await cluster.Servers[4].KillAsync().DefaultTimeout();
@@ -159,7 +163,7 @@ public sealed class EndpointExampleTests
             foreach (string name in grantable)
             {
                 string policy = PolicyOf(name);
-                await PutAsync($"policy/{policy}", new { Name = policy, Rules = $"{permissions[name]!["rules"]}" });
+                await PutAsync($"policy/{policy}", new { Name = policy, Rules = $"{permissions[name]!["rules"]}" }, management);
             }
 
             foreach (string name in grantable)
@@ -170,17 +174,17 @@ public sealed class EndpointExampleTests
 
             _secrets["management"] = (management, await TokenAsync(grantable));
 
-            async Task<string> TokenAsync(IEnumerable<string> names) =>
-                TextOf(await PutAsync("token", new { Type = "client", Policies = names.Select(PolicyOf) }), "SecretID");
+            async Task<string> TokenAsync(IEnumerable<string> names) => TextOf(
+                await PutAsync("token", new { Type = "client", Policies = names.Select(PolicyOf) }, management), "SecretID");
+        }
 
-            async Task<Reply> PutAsync(string path, object body)
-            {
-                Reply response = await api
-                    .SendAsync("PUT", "/v1/acl/" + path, JsonSerializer.Serialize(body), ("X-Nomad-Token", management))
-                    .DefaultTimeout();
-                RequireStatus("200", response, path);
-                return response;
-            }
+        private async Task<Reply> PutAsync(string path, object body, string management)
+        {
+            Reply response = await api
+                .SendAsync("PUT", "/v1/acl/" + path, JsonSerializer.Serialize(body), ("X-Nomad-Token", management))
+                .DefaultTimeout();
+            RequireStatus("200", response, path);
+            return response;
         }
 
         private async Task<Reply> SendAsync(ApiOperation operation, string secret)

@@ -161,7 +161,6 @@ public sealed class BodyTests
     [InlineData("pretty=00", true)]
     [InlineData("pretty=0", false)]
     [InlineData("pretty=0&pretty=1", false)]
-    [InlineData("Pretty=1", false)]
     [InlineData("", false)]
     public async Task Any_value_except_zero_enables_pretty(string query, bool isPretty)
     {
@@ -173,6 +172,15 @@ public sealed class BodyTests
 
         // Errors are never formatted.
         Assert.Equal("Invalid method", (await api.SendAsync("POST", $"{ConfigPath}?{query}")).Text);
+    }
+
+    [Fact]
+    public async Task A_read_ignores_pretty_in_another_case_and_a_write_refuses_it()
+    {
+        await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());
+
+        Assert.EndsWith("}", (await api.SendAsync("GET", $"{RaftPath}?Pretty=1")).Text, StringComparison.Ordinal);
+        Assert.Equal(400, (await api.SendAsync("PUT", $"{ConfigPath}?Pretty=1", "{}")).Status);
     }
 
     private static AutopilotServerState ServerOf(

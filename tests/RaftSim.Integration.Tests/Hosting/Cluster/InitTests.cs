@@ -9,6 +9,7 @@ using static RaftSim.Integration.Tests.Hosting.Machines;
 namespace RaftSim.Integration.Tests.Hosting;
 
 /// <summary>Tests that servers with data directories form a cluster only when an operator has just asked for it.</summary>
+[TestGroup(TestGroup.Bursty)]
 public sealed class InitTests
 {
     private const string NoData = "has no data, and has found no cluster";

@@ -11,7 +11,7 @@ using RaftSim.Variables;
 namespace RaftSim.Integration.Tests.Http.Access;
 
 /// <summary>Tests that a port does not start open while the program has asked for protection that would not reach it.</summary>
-[Deterministic]
+[Vetted]
 public sealed class IgnoredProtectionTests
 {
     private const string Loopback = "127.0.0.1:4646";

@@ -10,7 +10,9 @@ public sealed class RestoredTokenScriptTests : FormedClusterTests
 {
     private const int Joiner = 3;
 
-    private static readonly string[] _asSaved = ["bootstrap=1", "policy/p=1", "token/changed=1", "token/deleted=1", "token/same=1"];
+    private static readonly string[] _asSaved =
+        ["bootstrap=1", "policy/p=1", "token/changed=1", "token/deleted=1", "token/same=1"];
+
     private static readonly string[] _asRevoked = ["bootstrap=1", "policy/p=1", "token/caller=2", "token/same=1"];
 
     [Theory]
