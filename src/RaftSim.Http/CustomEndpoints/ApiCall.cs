@@ -131,7 +131,7 @@ public sealed class ApiCall
             : new RequestFields(json, type));
     }
 
-    /// <summary>Throws if the request has a body, other than white space, <c>{}</c> or <c>null</c>.</summary>
+    /// <summary>Throws if the request has a body with a field, in JSON or as a form.</summary>
     public async Task RejectBodyAsync()
     {
         RequireAuthorized();

@@ -1,4 +1,3 @@
-using System.Text;
 using Microsoft.AspNetCore.Http;
 using RaftSim.Http.Access;
 using RaftSim.Http.Go;
@@ -59,7 +58,7 @@ internal static class WriteCheck
         return refusal ?? await write(request).ConfigureAwait(false);
     }
 
-    /// <summary>Returns the response to a body that is not blank or an empty object, or <see langword="null"/>.</summary>
+    /// <summary>Returns the response to a body that gives a name a value, or <see langword="null"/>.</summary>
     public static async Task<ApiResult?> BodyRefusalAsync(HttpContext context, BodyReader bodies) =>
         BodyReader.CanHaveBody(context) ? await bodies.ReadAsync(context, RefusalOf).ConfigureAwait(false) : null;
 
@@ -70,8 +69,8 @@ internal static class WriteCheck
             return ApiResult.Error(readError.Status, readError.Reason);
         }
 
-        ReadOnlySpan<byte> text = body.Bytes.Span[Ascii.Trim(body.Bytes.Span)];
-        if (text.IsEmpty || text.SequenceEqual("{}"u8) || text.SequenceEqual("null"u8))
+        // These follow a name in JSON, also if a shell has removed its quotes, and in a form.
+        if (!body.Bytes.Span.ContainsAny((byte)':', (byte)'='))
         {
             return null;
         }

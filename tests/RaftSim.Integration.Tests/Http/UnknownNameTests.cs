@@ -66,6 +66,7 @@ public sealed class UnknownNameTests
     [InlineData(Autopilot + "?cas=1;", "{}", "parameter \"cas\" is malformed")]
     [InlineData("DELETE /v1/var/a", "{'cas':1}", "unknown field \"cas\"")]
     [InlineData("DELETE /v1/var/a", "cas=1", "takes no body")]
+    [InlineData("DELETE /v1/var/a", "{cas:1}", "takes no body")]
     [InlineData("PUT /v1/agent/leave", "{'node':'s2'}", "unknown field \"node\"")]
     public async Task A_condition_or_target_is_never_dropped(string request, string? body, string cause) =>
         Assert.Contains(cause, await RefusalAsync(request, body), StringComparison.Ordinal);
