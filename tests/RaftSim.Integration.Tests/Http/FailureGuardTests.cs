@@ -25,7 +25,12 @@ public sealed class FailureGuardTests
             || route.StartsWith("/v1/agent/", StringComparison.Ordinal))))
         {
             int before = cluster.Requests.Count;
-            string path = $"{route}?id={FakeOperator.IdOf(0)}&node=s1";
+            string path = route switch
+            {
+                "/v1/agent/force-leave" => $"{route}?node=s1",
+                "/v1/operator/autopilot/configuration" or "/v1/agent/leave" => route,
+                _ => $"{route}?id={FakeOperator.IdOf(0)}",
+            };
             Reply reply = await api.SendAsync(method, path, method is "PUT" ? "{}" : null);
             if (cluster.Requests.Count > before)
             {

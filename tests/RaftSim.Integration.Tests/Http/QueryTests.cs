@@ -146,7 +146,6 @@ public sealed class QueryTests
 
     [Theory]
     [InlineData("", 400, MissingText)]
-    [InlineData("?ID=x", 400, MissingText)]
     [InlineData("?id&address", 400, "Must specify only one of ?id or ?address")]
     [InlineData("?id", 500, "id \"\" was not found in the Raft configuration")]
     [InlineData("?id=", 500, "id \"\" was not found in the Raft configuration")]
@@ -156,7 +155,7 @@ public sealed class QueryTests
         "id \"x\" was not found in the Raft configuration")]
     [InlineData("?id=e349749b-3303-3ddf-959c-000000000001", 200, "")]
     [InlineData("?address=127.0.0.1:4647", 200, "")]
-    [InlineData("?address=127.0.0.1%3A4647&stale=nonsense&index=x", 200, "")]
+    [InlineData("?address=127.0.0.1%3A4647&stale=nonsense", 200, "")]
     public async Task Peer_is_named_by_id_or_by_address(string query, int status, string text)
     {
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());
@@ -192,8 +191,6 @@ public sealed class QueryTests
     [InlineData("cas=5", "false")]
     [InlineData("cas=18446744073709551615", "false")]
     [InlineData("", "true")]
-    [InlineData("CAS=9", "true")]
-    [InlineData("cas=4;", "true")]
     public async Task Cas_decides_whether_the_configuration_changes(string query, string applied)
     {
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());

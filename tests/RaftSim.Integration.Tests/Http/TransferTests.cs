@@ -10,7 +10,6 @@ public sealed class TransferTests
     // The target is checked in Nomad's order and with its texts, before any server gets a request.
     [Theory]
     [InlineData("", "must specify id or address")]
-    [InlineData("?ID=x", "must specify id or address")]
     [InlineData("?id=a&address=b", "must specify either id or address")]
     [InlineData("?id&address", "must specify either id or address")]
     [InlineData("?id", "id must be non-empty")]

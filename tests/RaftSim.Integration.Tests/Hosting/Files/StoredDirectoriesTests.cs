@@ -77,7 +77,7 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     {
         await StartAsync("access-dotnext", Engines.DotNext);
         await using ApiServer api = await ApiServer.StartAsync(_servers[0], options => options.Access.Enabled = true);
-        await RestoreAsync(api, Archives.Stored("archive-format-2.tar.gz"));
+        await RestoreAsync(api, Archives.Stored("archive-format-2.tar.gz"), dropsTokens: true);
         await RequireAccessAsync(api, "6c516032-0bb7-4995-b2f8-915550b796ca", trailingLogs: 1_129);
     }
 
@@ -457,7 +457,7 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
         Assert.Contains("\"TTL\":\"24h0m0s\"", renewed.Text, StringComparison.Ordinal);
     }
 
-    private static async Task RestoreAsync(ApiServer api, byte[] archive)
+    private static async Task RestoreAsync(ApiServer api, byte[] archive, bool dropsTokens = false)
     {
         using HttpRequestMessage request = new(HttpMethod.Put, "/v1/operator/snapshot")
         {
@@ -465,7 +465,8 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
             Content = new ByteArrayContent(archive),
         };
         Reply reply = await api.SendAsync(request);
-        Assert.Equal((200, ""), (reply.Status, reply.Text));
+        Assert.Equal(200, reply.Status);
+        Assert.Equal(dropsTokens, reply.Text.Length > 0);
     }
 
     private static async Task RequireAccessAsync(ApiServer api, string reader, int trailingLogs)

@@ -14,8 +14,6 @@ internal sealed class GuardedApi(ApiServer api, ServerHost? own) : IAsyncDisposa
 
     public const string Reads = "operator { policy = \"read\" }";
 
-    public Uri Address => api.Client.BaseAddress!;
-
     /// <summary>Starts a server of its own, and creates the first token.</summary>
     public static async Task<GuardedApi> SingleAsync(
         Func<IOperator, IOperator>? wrap = null, Action<IServiceCollection>? add = null)

@@ -1,4 +1,7 @@
 using System.Net;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using RaftSim.Http;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
@@ -17,7 +20,10 @@ public sealed class RestoredTokenTests
     {
         using TempDirectory directory = new();
         await using LocalCluster cluster = await TestBed.StartAsync(configure: TestBed.KeepDeadServers, engine: engine);
-        await using GuardedApi api = await OfAsync((await cluster.StabilizeAsync()).Others[0]);
+        LocalServer follower = (await cluster.StabilizeAsync()).Others[0];
+        await using GuardedApi api = await OfAsync(follower);
+        await using WebApplication port = await TestWeb.ServeAsync(
+            follower, static web => web.Services.Configure<OperatorApiOptions>(static options => options.Access.Enabled = true));
         Assert.Equal(200, (await api.BootstrapAsync()).Status);
         (_, string kept) = await api.NewTokenAsync();
         await SnapshotCommandAsync("save", Manager);
@@ -35,7 +41,7 @@ public sealed class RestoredTokenTests
         Assert.Equal("ACL bootstrap already done", (await api.BootstrapAsync()).Text);
 
         Task<(string Out, string Error)> SnapshotCommandAsync(string verb, string token) => InProcess.EndAsync(
-            0, directory.Path, null, "operator", "snapshot", verb, "-address", $"{api.Address}", "-token", token, "a.snap");
+            0, directory.Path, null, "operator", "snapshot", verb, "-address", port.Urls.Single(), "-token", token, "a.snap");
     }
 
     [Fact]
