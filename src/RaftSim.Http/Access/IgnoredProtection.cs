@@ -26,9 +26,13 @@ internal static class IgnoredProtection
             provider, "OperatorApiOptions.Access", static access => access.Enabled);
     }
 
-    /// <summary>Returns the reason if <see cref="TlsOptions"/> in the services of a second port ask for HTTPS in vain.</summary>
-    public static string? FindTls(IServiceProvider services, OwnPort port) => port.Options.Certificates is null
-        ? IgnoredServices.FindProtection<TlsOptions>(
-            services, "OperatorApiOptions.Certificates", static tls => tls is { HasFiles: true, Http: true })
-        : null;
+    /// <summary>Returns the reason if <see cref="TlsOptions"/> ask for HTTPS on a second port in vain.</summary>
+    public static string? FindTls(IServiceProvider services, OwnPort port) => port switch
+    {
+        { Options.Certificates: not null } => null,
+        { Server: ServerHost { AsksForClientCertificates: true }, Options.Access: { Enabled: false, AllowAnonymous: false } } =>
+            "RaftServerOptions.Tls.VerifyHttpsClient has no effect on it: set OperatorApiOptions.Certificates for this port",
+        _ => IgnoredServices.FindProtection<TlsOptions>(
+            services, "OperatorApiOptions.Certificates", static tls => tls is { HasFiles: true, Http: true }),
+    };
 }

@@ -29,6 +29,9 @@ internal sealed class SharedAccess
     public bool HasPathRules =>
         _hasPathRules || _mappingApplication is { HasPathRules: true } || _registeringApplication.Value is { HasPathRules: true };
 
+    /// <summary>Whether an application that has mapped endpoints for the server requires tokens.</summary>
+    public bool RequiresTokens => _mappingApplication is { Enabled: true };
+
     private AccessOptions? Application =>
         _mappingApplication is { Enabled: true } mapping ? mapping : _registeringApplication.Value;
 

@@ -21,6 +21,7 @@ internal sealed class OwnPort(IPEndPoint address, OperatorApiOptions options, IO
 
     // Decided once, because the port inherits nothing from an application that reveals itself later.
     private readonly bool _mayMissTokens = SharedAccess.MayHideApplication(server);
+    private readonly SharedAccess _shared = SharedAccess.Of(server);
 
     /// <summary>The address at which the web server listens.</summary>
     public IPEndPoint Address => address;
@@ -37,13 +38,19 @@ internal sealed class OwnPort(IPEndPoint address, OperatorApiOptions options, IO
     /// <summary>Whether its clients need a certificate.</summary>
     public bool VerifiesCertificates => options.Certificates is { Options: { Http: true, VerifyHttpsClient: true } };
 
+    /// <summary>
+    /// Whether the application requires tokens, for a port that does not. It has then revealed its server only after the port
+    /// was created.
+    /// </summary>
+    public bool HasMissedTokens => _shared.RequiresTokens;
+
     /// <summary>Whether a client needs neither a token nor ASP.NET Core's authorization.</summary>
     /// <param name="connection">
     /// Its connection, which may have come through a listener that the program has added; <see langword="null"/> for any
     /// connection to <see cref="Address"/>.
     /// </param>
     public bool Admits(ConnectionInfo? connection) => options.Access.AllowAnonymous
-        || (IsOnLoopback && !_mayMissTokens && IsLoopback(connection?.LocalIpAddress ?? address.Address))
+        || (IsOnLoopback && !_mayMissTokens && !HasMissedTokens && IsLoopback(connection?.LocalIpAddress ?? address.Address))
         || (VerifiesCertificates && connection is null or { ClientCertificate: not null });
 
     /// <summary>Whether a client has a verified certificate, or runs on this machine.</summary>

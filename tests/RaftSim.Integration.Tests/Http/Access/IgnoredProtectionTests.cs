@@ -58,6 +58,29 @@ public sealed class IgnoredProtectionTests
         Assert.True(port.Services.GetRequiredService<IOptions<OperatorApiOptions>>().Value.Access.Enabled);
     }
 
+    [Fact]
+    public async Task A_port_that_was_created_before_the_application_started_closes_then()
+    {
+        await using ServerHost server = new(new() { Name = "s1", Ephemeral = true });
+        await using WebApplication app = Build(services => RequireTokens(services).AddSingleton<IOperator>(server));
+        app.MapOperatorApi();
+        await using WebApplication port = Create(server, static _ => { });
+        await port.StartAsync();
+
+        await app.StartAsync();
+
+        Assert.Equal(403, await StatusOfAsync(port));
+    }
+
+    [Fact]
+    public async Task Client_certificates_of_the_server_stop_a_second_port_that_would_not_ask_for_them()
+    {
+        await using ServerHost server = new(new() { Name = "s1", Ephemeral = true, Tls = { VerifyHttpsClient = true } });
+        await using WebApplication port = Create(server, static _ => { });
+
+        Assert.Matches("VerifyHttpsClient has no effect.*OperatorApiOptions.Certificates", await RefusalAsync(port));
+    }
+
     [Theory]
     [InlineData(nameof(OperatorEndpoints.MapOperatorApi))]
     [InlineData(nameof(VariableEndpoints.MapVariables))]
