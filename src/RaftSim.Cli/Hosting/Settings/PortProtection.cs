@@ -45,6 +45,14 @@ internal static class PortProtection
                 + $"Or, if a firewall keeps strangers out, add {string.Join(' ', open.Select(static one => one.OptOut))}");
         }
 
+        if (!hasCertificates && Array.Find([KnownSettings.TlsRpc, KnownSettings.TlsHttp], IsTurnedOn) is { } ignored)
+        {
+            throw new UsageException($"{values.NameOf(ignored)} is ignored without certificates, so there would be no TLS. Set "
+                + "--tls-ca-file, --tls-cert-file and --tls-key-file, or remove it");
+        }
+
+        bool IsTurnedOn(Setting setting) => values.TextOrNull(setting) is not null && values.Flag(setting);
+
         void AddExposed(string kind, IEnumerable<IPEndPoint> ports, string protection, string optOut)
         {
             if (ports.Where(IsExposed).ToList() is [_, ..] exposed)
