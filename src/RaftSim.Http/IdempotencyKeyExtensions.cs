@@ -22,7 +22,7 @@ public static class IdempotencyKeyExtensions
     /// <param name="context">The request.</param>
     /// <exception cref="BadHttpRequestException">The header is empty, malformed or too long, or has different values.</exception>
     /// <exception cref="InvalidOperationException">
-    /// The authenticated user has no subject, or a custom endpoint has not authorized its client yet.
+    /// An authenticated identity has no subject, or a custom endpoint has not authorized its client yet.
     /// </exception>
     public static IdempotencyKey? GetIdempotencyKey(this HttpContext context)
     {
@@ -61,20 +61,26 @@ public static class IdempotencyKeyExtensions
     }
 
     // AddJwtBearer maps "sub" to NameIdentifier by default, and Windows has a SID. A name or an address may belong to several
-    // users. All subjects count, because one of them may be shared, such as that of a gateway.
-    private static string SubjectsOf(ClaimsPrincipal user)
+    // users. Each identity needs a subject, and all count, because one of them may be shared, such as that of a gateway.
+    private static string SubjectsOf(ClaimsPrincipal user) => string.Concat(user.Identities
+        .Where(static identity => identity.IsAuthenticated)
+        .SelectMany(SubjectsOf)
+        .Distinct(StringComparer.Ordinal)
+        .Order(StringComparer.Ordinal));
+
+    private static string[] SubjectsOf(ClaimsIdentity identity)
     {
-        string subjects = string.Concat(user.Identities
-            .Where(static identity => identity.IsAuthenticated)
-            .SelectMany(static identity => identity.Claims
+        string[] subjects =
+        [
+            .. identity.Claims
                 .Where(static claim => claim.Type is "sub" or ClaimTypes.NameIdentifier or ClaimTypes.PrimarySid)
                 .Where(static claim => claim.Value.Length > 0)
-                .Select(claim => Part(IssuerOf(claim, identity)) + Part(claim.Value)))
-            .Distinct(StringComparer.Ordinal)
-            .Order(StringComparer.Ordinal));
+                .Select(claim => Part(IssuerOf(claim, identity)) + Part(claim.Value)),
+        ];
         return subjects.Length > 0 ? subjects : throw new InvalidOperationException(
-            "the authenticated user has no claim sub, NameIdentifier or PrimarySid, so its idempotency keys cannot be kept apart "
-            + $"from those of other users: add such a claim, or pass an id of the user to {nameof(GetIdempotencyKey)}(scope)");
+            $"the user's identity of the type {identity.AuthenticationType} has no claim sub, NameIdentifier or PrimarySid, so "
+            + "its idempotency keys cannot be kept apart from those of other users: add such a claim, or pass an id of the user "
+            + $"to {nameof(GetIdempotencyKey)}(scope)");
 
         static string Part(string text) => string.Create(CultureInfo.InvariantCulture, $"\n{text.Length}:{text}");
     }

@@ -103,7 +103,7 @@ public sealed class IdempotencyKeyHeaderTests
         other.AddClaims([new("jti", "2"), new(ClaimTypes.Name, "Ann"), new(ClaimTypes.NameIdentifier, "ann", null, "idp")]);
 
         Assert.Equal("\nuser\n3:idp\n3:ann\nk", KeyOf(User("idp", "ann")));
-        Assert.Equal("\nuser\n3:idp\n3:ann\nk", KeyOf(User("idp", "bob", scheme: null), new("Certificate"), other));
+        Assert.Equal("\nuser\n3:idp\n3:ann\nk", KeyOf(User("idp", "bob", scheme: null), other));
         Assert.Equal("\nscope\nshop\nk", Request(["k"], other).GetIdempotencyKey("shop")!.Value);
     }
 
@@ -116,6 +116,7 @@ public sealed class IdempotencyKeyHeaderTests
         HttpContext context = Request(["k"], User("idp", value, type));
 
         Assert.Throws<InvalidOperationException>(() => context.GetIdempotencyKey());
+        Assert.Throws<InvalidOperationException>(() => KeyOf(User("idp", "gateway"), User("idp", value, type)));
         Assert.Throws<ArgumentException>(() => context.GetIdempotencyKey(""));
         Assert.Throws<ArgumentNullException>(() => context.GetIdempotencyKey(null!));
         Assert.NotNull(context.GetIdempotencyKey("ann"));
