@@ -24,7 +24,10 @@ public interface IDiskStateMachine : IStateMachine, IDisposable
     /// Opens the state, once, before anything else uses it. Returns the checkpoint that is durable with it;
     /// <see langword="null"/> for a new state.
     /// </summary>
-    /// <param name="folder">A dedicated directory for this state machine, inside the data directory. It exists.</param>
+    /// <param name="folder">
+    /// A dedicated directory for this state machine, inside the data directory. It exists. After this call, replace only what is
+    /// in it: the server stops if the directory itself is deleted or replaced.
+    /// </param>
     byte[]? Open(string folder);
 
     /// <summary>

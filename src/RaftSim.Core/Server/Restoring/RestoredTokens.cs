@@ -1,7 +1,7 @@
 namespace RaftSim.Server;
 
-// A restore of the cluster's own archive brings back no token that the cluster has deleted or restricted. Invariants:
-// 1. No token gains a permission. Each one that survives has the bytes that it had just before the commit.
+// A restore of the cluster's own archive brings back no token that the cluster has deleted or changed. Invariants:
+// 1. Each token that survives has the bytes that it had just before the commit. Its policies return to their saved rules.
 // 2. A token that was created after the save goes, as an intruder's must. Only the caller's stays, or nobody might be able to
 //    manage the cluster.
 // 3. All servers keep the same tokens, also when they replay the log. The commit has the rule and the caller, and is of a kind at
