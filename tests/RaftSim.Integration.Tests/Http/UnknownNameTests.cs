@@ -8,7 +8,7 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Http;
 
 /// <summary>Tests that a write with a name that its endpoint does not know is refused, and never reaches the server.</summary>
-[Deterministic]
+[Vetted]
 public sealed class UnknownNameTests
 {
     private const string Manager = "a-manager-with-more-than-16-characters";
