@@ -94,7 +94,7 @@ public sealed class HeapLimitTests : IDisposable
 
     [Theory]
     [InlineData("", "a=1 ", 260_000, "", "at most 150000 attributes, blocks and list elements")]
-    [InlineData("", "a=1 ", 150_000, "", "\"a\" must be one of operator")]
+    [InlineData("", "a=1 ", 150_000, "", "unknown name \"a\" in the policy")]
     [InlineData("{\"a\":[", "{},", 340_000, "]}", "at most 150000 attributes, blocks and list elements")]
     public async Task Dense_policies_at_the_same_time_are_refused_and_the_server_runs_on(
         string start, string repeated, int count, string end, string rule)
