@@ -48,16 +48,17 @@ internal sealed class MetricFamily
     /// <summary>Forgets all series.</summary>
     public void Clear() => _series.Clear();
 
-    /// <summary>Writes the series, if there are any.</summary>
-    public void WriteTo(PrometheusWriter writer)
+    /// <summary>Writes the series that have none of the given labels, if there are any.</summary>
+    public void WriteTo(PrometheusWriter writer, HashSet<string> omitted)
     {
-        if (_series.IsEmpty)
+        Series[] shown = [.. _series.Values.Where(series => !omitted.Overlaps(series.Labels))];
+        if (shown.Length == 0)
         {
             return;
         }
 
         writer.Begin(_name, _type, _help);
-        foreach ((_, Series series) in _series)
+        foreach (Series series in shown)
         {
             if (_bounds is null)
             {

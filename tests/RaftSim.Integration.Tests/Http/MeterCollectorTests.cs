@@ -41,6 +41,21 @@ public sealed class MeterCollectorTests : IDisposable
     }
 
     [Fact]
+    public void A_stopped_server_is_left_out_until_it_runs_again()
+    {
+        MeterOptions ofServer = new(MeterName) { Tags = [_server] };
+        using (Meter stopped = new(ofServer))
+        {
+            stopped.CreateCounter<long>("writes").Add(2, _server);
+        }
+
+        Assert.Empty(Scrape());
+        using Meter restarted = new(ofServer);
+        restarted.CreateCounter<long>("writes").Add(1, _server);
+        Assert.Equal("""collected_writes{server="s1"} 3""", Scrape()[^1]);
+    }
+
+    [Fact]
     public void A_bucket_counts_the_values_up_to_its_bound()
     {
         Histogram<double> histogram =
