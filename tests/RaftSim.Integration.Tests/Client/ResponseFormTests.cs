@@ -6,6 +6,7 @@ using RaftSim.Client;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Documents;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Client;
 
@@ -201,6 +202,12 @@ public sealed class ResponseFormTests : IDisposable
         if (_paths[path] is not { } operations)
         {
             return "404 ";
+        }
+
+        // The example of a restore is in JSON. A client that asks for frames gets none if there is nothing to report.
+        if (request.Headers.Accept.ToString().Contains(ArchiveFrames.MediaType, StringComparison.Ordinal))
+        {
+            return "200 ";
         }
 
         JsonNode operation = ApiOperation.Follow(operations)[request.Method.ToLowerInvariant()]!;
