@@ -360,15 +360,16 @@ public sealed class StatusReasonTests : IDisposable
         Assert.Equal(Writes, await SumOfCopyAsync(Engines.Builtin, "s3"));
     }
 
+    // Until a server has heard from the other one, it gives the remedy for a server without a cluster.
     private static async Task RequireSameRemedyAsync(ServerHost one, ServerHost other, string part)
     {
-        string remedy = await RemedyAsync(one);
-        Assert.Contains(part, remedy, StringComparison.Ordinal);
-        Assert.Equal(remedy, await RemedyAsync(other));
+        Assert.Equal(await RemedyAsync(one), await RemedyAsync(other));
 
-        static Task<string> RemedyAsync(ServerHost server) => Wait.ForAsync(async () =>
-            (await TestBed.ReplyAsync<AgentReply>(server, new GetAgentRequest())).Reasons
-                .FirstOrDefault(static reason => reason.Kind != MembershipReasonKind.Waiting)?.Remedy);
+        Task<string> RemedyAsync(ServerHost server) => Wait.UntilAsync(
+            async () => (await TestBed.ReplyAsync<AgentReply>(server, new GetAgentRequest())).Reasons
+                .FirstOrDefault(static reason => reason.Kind != MembershipReasonKind.Waiting)?.Remedy ?? "",
+            remedy => remedy.Contains(part, StringComparison.Ordinal),
+            part);
     }
 
     private static async Task WaitForStatusAsync(ServerHost server, int exit, params string[] parts)
