@@ -172,6 +172,14 @@ public abstract record CommonServerOptions : ConsensusOptions
         Placeholder = "LIST")]
     public string SkipCommands { get; set; } = "";
 
+    /// <summary>
+    /// Accepts that the replay of the log gives a typed state other values than it had. Use the value given in the error message,
+    /// on all servers. A value counts only if it is higher than any that the server has had, so it accepts no later change.
+    /// Default: 0.
+    /// </summary>
+    [Setting(SettingGroup.Storage, "Accepts a replay that changes a typed state; use the value given in the error", Min = 0)]
+    public long AcceptReplay { get; set; }
+
     /// <summary>Whether <see cref="SnapshotEntries"/> was set.</summary>
     internal bool HasSnapshotEntries { get; private set; }
 

@@ -168,6 +168,7 @@ public static class RaftServerExtensions
             }
 
             options.SkipSetting = section.GetSection(nameof(options.SkipCommands)).Path;
+            options.NameOfAcceptReplay = section.GetSection(nameof(options.AcceptReplay)).Path;
             options.NameInSource = key => section[key] is null ? key : section.GetSection(key).Path;
         }
     }

@@ -235,6 +235,9 @@ public sealed record RaftServerOptions : CommonServerOptions
     /// <summary>Maps the key of a setting, such as <c>Meta:zone</c>, to its name in the source that has set it.</summary>
     internal Func<string, string> NameInSource { get; set; } = static key => key;
 
+    /// <summary>The operator-facing name of <c>AcceptReplay</c>, including its configuration section.</summary>
+    internal string NameOfAcceptReplay { get; set; } = nameof(AcceptReplay);
+
     /// <summary>Whether other servers connect to the application's web server.</summary>
     internal bool SharesHttpPort { get; set; }
 

@@ -229,6 +229,7 @@ internal sealed class Disks(World world)
     {
         server.Disk.Wipe();
         server.StateDirectory?.Wipe();
+        server.AppliedState = null;
         server.DiskId = default;
         world.Addresses.RefreshPeers(server.Number);
         server.PendingLoss = PendingDiskLoss.None;

@@ -68,6 +68,12 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     /// <summary>Replaces <see cref="CommonServerOptions.SkipCommands"/> for the next start only.</summary>
     public string? SkipCommands { get; set; }
 
+    /// <summary>The content of the file that a real server has for its <see cref="ReplayCheck"/>.</summary>
+    public AppliedState? AppliedState { get; set; }
+
+    /// <summary>Whether it was reported as diverged when it last stopped.</summary>
+    public bool HasStoppedDiverged { get; set; }
+
     public SimDisk Disk { get; } = disk;
 
     /// <summary>The state machine's directory; <see langword="null"/> until a state machine needs one.</summary>

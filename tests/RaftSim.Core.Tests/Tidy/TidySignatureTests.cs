@@ -43,6 +43,7 @@ public sealed class TidySignatureTests
             "RaftSim.Server.CollectionComparers._properties can be changed inside",
             "RaftSim.Server.JsonRaftSerializer._byContext can be changed inside",
             "RaftSim.Server.StateTraits._walk can be changed inside",
+            "RaftSim.Server.UnorderedChecksum._inProgress can be assigned",
         ],
         SignatureRules.MutableStatics(_simulation.Prepend(_core).SelectMany(SignatureRules.HandWritten)));
 

@@ -22,6 +22,7 @@ internal static partial class RecoveryTopics
         ("hung-command", "Hung command"),
         ("stack-overflow", "Stack overflow"),
         ("divergence", "Divergence"),
+        ("changed-replay", "Changed replay"),
         ("two-clusters", "Two clusters"),
         ("copied-directory", "Copied directory"),
         ("replaced-writes", "Replaced writes"),

@@ -66,9 +66,10 @@ internal sealed class SnapshotTaker(
         }
     }
 
-    /// <summary>Whether a snapshot can be begun.</summary>
+    /// <summary>Whether a snapshot can be begun. One from an unchecked replay would make a changed state permanent.</summary>
     public bool CanBegin(MonoTime now) =>
-        IsIdle(now) && !_isUnsupported && !applier.Gate.IsBlocked && applier.Restores.Current is null;
+        IsIdle(now) && !_isUnsupported && !applier.Gate.IsBlocked && applier.Restores.Current is null
+        && applier.Submitted >= self.ReplayCheckIndex;
 
     /// <summary>Whether a metadata-only snapshot can be begun. It does not involve the state machine.</summary>
     public bool IsIdle(MonoTime now) => _current is null && !applier.HasPendingSnapshot && now >= _notBefore;

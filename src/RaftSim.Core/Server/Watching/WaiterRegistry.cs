@@ -22,6 +22,9 @@ internal sealed class WaiterRegistry(ThisServer self, Reporter events, Applier a
     public MonoTime NextDeadline =>
         MonoTime.Min(_byArrival.Min?.Deadline ?? MonoTime.Never, _needingLeader > 0 ? _isolationDeadline : MonoTime.Never);
 
+    // The events of a replay may be those of a changed state.
+    private bool MayServeEvents => applier.Applied >= self.ReplayCheckIndex;
+
     /// <summary>Accepts a request. <see cref="CompleteReady"/> must follow.</summary>
     public void Accept(ulong requestId, WaitRequest request, MonoTime now)
     {
@@ -44,7 +47,7 @@ internal sealed class WaiterRegistry(ThisServer self, Reporter events, Applier a
         EventBuffer buffer = applier.Events;
         buffer.AdvanceTo(applier.Applied);
         bool isIsolated = PollIsolationTimer(now);
-        while (_watches.Min is { } watch && watch.Index < buffer.Latest)
+        while (MayServeEvents && _watches.Min is { } watch && watch.Index < buffer.Latest)
         {
             MoveToReady(watch);
         }
@@ -78,9 +81,11 @@ internal sealed class WaiterRegistry(ThisServer self, Reporter events, Applier a
     private static int CompareIndex(Waiter left, Waiter right) =>
         (left.Index.Value, left.Arrival).CompareTo((right.Index.Value, right.Arrival));
 
-    private static ServerReply ReplyFor(WaitRequest request, EventBuffer buffer, bool isIsolated) => request switch
+    private ServerReply ReplyFor(WaitRequest request, EventBuffer buffer, bool isIsolated) => request switch
     {
-        WatchRequest { NeedsLeader: true } watch when isIsolated && watch.After >= buffer.Latest => ClientRequests.NoLeader,
+        WatchRequest { NeedsLeader: true } watch when isIsolated && (watch.After >= buffer.Latest || !MayServeEvents) =>
+            ClientRequests.NoLeader,
+        WatchRequest watch when !MayServeEvents => new WatchReply(LogIndex.Min(watch.After, buffer.Applied), []),
         WatchRequest watch => buffer.Read(watch.After),
         _ => new WatchReply(buffer.Applied, []),
     };

@@ -36,7 +36,15 @@ internal sealed class StateSample
             return "";
         }
 
-        return Compare("State", Parse(json), Parse(_json)) is { } difference ? $": {difference}" : "";
+        if (Compare("State", Parse(json), Parse(_json)) is { } difference)
+        {
+            return $": {difference}";
+        }
+
+        // Only the types tell a list from a set.
+        return machine is SimpleStateMachine { CheckedState: { } state } && state.FindChanged(_json).FirstOrDefault() is { } path
+            ? $": {path} has the same values in another order"
+            : "";
     }
 
     private static byte[]? JsonOf(IStateMachine machine) => (machine as SimpleStateMachine)?.StateToJson();

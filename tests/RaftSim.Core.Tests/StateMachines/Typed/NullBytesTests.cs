@@ -120,7 +120,9 @@ public sealed partial class NullBytesTests
         }
 
         Assert.Equal(snapshot ?? WithNull, machine.TakeSnapshot());
-        Assert.Equal((Checksum, Checksum), (machine.GetStateChecksum()!.Value, machine.SavedChecksum));
+        Assert.Equal(Checksum, UnorderedChecksum.Of(machine).Checksum);
+        Assert.Equal(new Checksummed().GetStateChecksum(), machine.GetStateChecksum());
+        Assert.Equal(machine.GetStateChecksum(), machine.SavedChecksum);
         Assert.Equal(WithEmpty, machine.SavedByProgram);
     }
 

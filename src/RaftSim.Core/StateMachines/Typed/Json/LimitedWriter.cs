@@ -2,31 +2,25 @@ using System.Buffers;
 
 namespace RaftSim.Server;
 
-/// <summary>A buffer writer that throws as soon as its size limit is exceeded.</summary>
-internal sealed class LimitedWriter(int bytesMax) : IBufferWriter<byte>
+/// <summary>A buffer writer that passes its bytes on to another, and throws as soon as its size limit is exceeded.</summary>
+internal sealed class LimitedWriter(IBufferWriter<byte> inner, long bytesMax) : IBufferWriter<byte>
 {
-    private readonly ArrayBufferWriter<byte> _bytes = new();
+    private long _written;
 
-    public bool IsExceeded { get; private set; }
-
-    public ReadOnlyMemory<byte> Written => _bytes.WrittenMemory;
+    public bool IsExceeded => _written > bytesMax;
 
     public void Advance(int count)
     {
-        EnforceLimit(count);
-        _bytes.Advance(count);
-    }
-
-    public Memory<byte> GetMemory(int sizeHint = 0) => _bytes.GetMemory(sizeHint);
-
-    public Span<byte> GetSpan(int sizeHint = 0) => _bytes.GetSpan(sizeHint);
-
-    private void EnforceLimit(int count)
-    {
-        IsExceeded |= count > bytesMax - _bytes.WrittenCount;
+        _written += count;
         if (IsExceeded)
         {
             throw new InvalidOperationException($"more than {bytesMax} bytes were written");
         }
+
+        inner.Advance(count);
     }
+
+    public Memory<byte> GetMemory(int sizeHint = 0) => inner.GetMemory(sizeHint);
+
+    public Span<byte> GetSpan(int sizeHint = 0) => inner.GetSpan(sizeHint);
 }

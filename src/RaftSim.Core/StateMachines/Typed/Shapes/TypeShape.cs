@@ -141,17 +141,16 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
         info.PolymorphismOptions is null ? this : shapes.Find(value.GetType()) ?? this;
 
     /// <summary>Returns the shape as which an object of this declared type is read.</summary>
-    public TypeShape DerivedTypeOf(JsonElement json)
-    {
-        if (info.PolymorphismOptions is not { } kinds
-            || !json.TryGetProperty(kinds.TypeDiscriminatorPropertyName, out JsonElement kind))
-        {
-            return this;
-        }
+    public TypeShape DerivedTypeOf(JsonElement json) =>
+        info.PolymorphismOptions is { } kinds && json.TryGetProperty(kinds.TypeDiscriminatorPropertyName, out JsonElement kind)
+            ? FindKind(kind.ToString())
+            : this;
 
-        string name = kind.ToString();
-        JsonDerivedType derived = kinds.DerivedTypes
-            .FirstOrDefault(one => string.Equals(one.TypeDiscriminator?.ToString(), name, StringComparison.Ordinal));
+    /// <summary>Returns the derived type that has a discriminator, or this type if none has it.</summary>
+    public TypeShape FindKind(string discriminator)
+    {
+        JsonDerivedType derived = info.PolymorphismOptions!.DerivedTypes
+            .FirstOrDefault(one => string.Equals(one.TypeDiscriminator?.ToString(), discriminator, StringComparison.Ordinal));
         return shapes.Find(derived.DerivedType) ?? this;
     }
 

@@ -70,7 +70,8 @@ internal static class ReleaseTranscript
     private static string[] Write<T>(T value, JsonSerializerContext? context = null)
     {
         Machine<T> machine = new(value, context);
-        string sums = FormattableString.Invariant($"  schema {machine.StateFormat:x}, checksum {machine.GetStateChecksum():x}");
+        ulong? checksum = UnorderedChecksum.Of(machine).Checksum;
+        string sums = FormattableString.Invariant($"  schema {machine.StateFormat:x}, checksum {checksum:x}");
         return [machine.Json, sums];
     }
 
