@@ -59,7 +59,7 @@ public sealed partial class ChangedReplayTests
         SimRequest query = world.Request(follower, new QueryRequest(_deposit, Stale: true));
 
         Assert.True(world.RunUntil(() => watch.IsOver && query.IsOver, Duration.Seconds(30)));
-        Assert.Equal(allButOne, world.Status(follower).Applied);
+        Assert.Equal(allButOne, world.Parts.At(follower).Apply!.LastApplied);
         Assert.Empty(Assert.IsType<WatchReply>(watch.Reply).Batches);
         Assert.IsType<ErrorReply>(query.Reply);
         Assert.DoesNotContain(world.ServerEvents, static one => one.Event.Kind == ServerEventKind.Snapshot);
