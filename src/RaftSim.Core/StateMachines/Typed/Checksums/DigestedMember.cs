@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -85,6 +86,7 @@ internal sealed class DigestedMember
     /// <param name="token">The type of its first token.</param>
     /// <param name="place">A hash of the keys and positions that lead to it.</param>
     /// <param name="value">Its checksum, without the members or items that have their own.</param>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Add(JsonTokenType token, ulong place, ulong value)
     {
         _tokens |= 1U << (int)(token == JsonTokenType.True ? JsonTokenType.False : token);

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
@@ -9,6 +10,9 @@ namespace RaftSim.Server;
 /// order of a list, but not on that of a set or dictionary. They leave out computed members, which may read a clock, and do not
 /// tell a null member from a missing one. Servers store and exchange them, so the algorithm must never change.
 /// </summary>
+/// <remarks>
+/// A large state is digested only at a start and at a stop, which tiered compilation would spend in unoptimized code.
+/// </remarks>
 internal sealed class StateDigest : JsonTokenWriter
 {
     private const int DepthMax = 1_000;
@@ -47,6 +51,7 @@ internal sealed class StateDigest : JsonTokenWriter
         return new(_current.Sum, _root.Checksums);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     protected override void AddToken(ref Utf8JsonReader reader)
     {
         switch (reader.TokenType)
@@ -70,6 +75,7 @@ internal sealed class StateDigest : JsonTokenWriter
     }
 
     // Unlike Digest.Of, it takes the last bytes as one word, because most values are short.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong HashOf(ReadOnlySpan<byte> text, JsonTokenType token)
     {
         ulong sum = ((ulong)text.Length << 8) | (ulong)token;
@@ -88,11 +94,13 @@ internal sealed class StateDigest : JsonTokenWriter
     }
 
     // A decimal keeps the zeros of 1.20, which a double of the same value lacks.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ReadOnlySpan<byte> WithoutTrailingZeros(ReadOnlySpan<byte> number) =>
         number[^1] == '0' && number.Contains((byte)'.') && !number.ContainsAny("eE"u8)
             ? number.TrimEnd((byte)'0').TrimEnd((byte)'.')
             : number;
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void BeginMember(in Utf8JsonReader reader)
     {
         Container owner = _current;
@@ -105,6 +113,7 @@ internal sealed class StateDigest : JsonTokenWriter
         owner.IsAtComputedMember = property is { Stored: null };
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void AddScalar(in Utf8JsonReader reader)
     {
         Container owner = _current;
@@ -130,6 +139,7 @@ internal sealed class StateDigest : JsonTokenWriter
         owner.EndItem(value);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Open(JsonTokenType token)
     {
         Container outer = _current;
@@ -149,6 +159,7 @@ internal sealed class StateDigest : JsonTokenWriter
         _current.Begin(kind, member, items, isFreeJson);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Close(JsonTokenType token)
     {
         Container closed = _current;
@@ -201,6 +212,7 @@ internal sealed class StateDigest : JsonTokenWriter
         // The checksum of its items.
         public ulong Sum { get; private set; }
 
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public void Begin(ContainerKind kind, DigestedMember? member, DigestedMember? items, bool isFreeJson)
         {
             Kind = kind;
@@ -218,6 +230,7 @@ internal sealed class StateDigest : JsonTokenWriter
         }
 
         // The serializer writes the members in their order, so the first one that is tried is usually right.
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public DigestedMember.Property? Find(in Utf8JsonReader reader)
         {
             DigestedMember.Property[] properties = Properties ??= Member!.Properties;
@@ -234,6 +247,7 @@ internal sealed class StateDigest : JsonTokenWriter
             return null;
         }
 
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public void EndItem(ulong? value)
         {
             unchecked

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 
 namespace RaftSim.Server;
@@ -36,6 +37,7 @@ internal abstract class JsonTokenWriter(int depthMax) : IBufferWriter<byte>
     protected void AddRest() => AddTokens(_scratch.WrittenSpan, isFinalBlock: true);
 
     // Returns the number of bytes in the complete tokens.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private int AddTokens(ReadOnlySpan<byte> json, bool isFinalBlock)
     {
         Utf8JsonReader reader = new(json, isFinalBlock, _readerState);
