@@ -144,6 +144,12 @@ internal sealed class AddedMachineAdapter
                 _isWritten = true;
                 inner.Write(adapter._initialState.Span);
             }
+
+            // This version has saved that state, whichever has written the manifest.
+            if (!_hasState && adapter._machine is SimpleStateMachine simple)
+            {
+                simple.TypesOfSnapshot = "";
+            }
         }
     }
 }

@@ -120,7 +120,7 @@ internal sealed class SnapshotExports(
         // has no idempotency keys.
         byte[] manifest = SnapshotMap.Encode(applier.CaptureManifest(handle) with
         {
-            Cluster = self.Cluster,
+            Cluster = self.Cluster, CommandTypes = null,
             IndexFloor = LogIndex.Zero, RestoredAt = LogIndex.Zero, Skips = [.. self.Skips.Manual], SkipFloor = LogIndex.Zero,
         });
         SnapshotExport export = new(identities.NewExportId(), identities.NextNumber(), handle.Last, SnapshotPrefix.Of(manifest));

@@ -68,6 +68,9 @@ internal readonly record struct SnapshotOp(
     /// </summary>
     internal StateCheckpoint? Checkpoint { get; init; }
 
+    /// <summary>For CommitRestore: the <see cref="SnapshotManifest.StateTypes"/> of the snapshot.</summary>
+    internal string StateTypes { get => field ?? Checkpoint?.Manifest.StateTypes ?? ""; init; }
+
     /// <summary>For CommitRestore: why the state is replaced.</summary>
     internal RestoreReason Reason { get; init; }
 

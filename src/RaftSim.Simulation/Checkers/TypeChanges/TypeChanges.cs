@@ -60,11 +60,14 @@ internal sealed class TypeChanges
         string list = string.Concat(problems.Distinct(StringComparer.Ordinal).Select(static problem => $"\n  {problem}"));
         return list.Length == 0 ? null : $"the upgrade to {newer.GetType().Name} is not safe in a rolling deploy:{list}";
 
-        List<string> Find(Use use, TypeShape? from, TypeShape? to)
+        IEnumerable<string> Find(Use use, TypeShape? from, TypeShape? to)
         {
             TypeChanges changes = new(older, newer, use);
             changes.Compare(from, to, from?.Name ?? "", static value => value);
-            return changes._problems;
+
+            // A server makes this comparison, too, but only for the state and the commands.
+            TypeComparison? stored = TypeComparison.Of(from?.Description.Text ?? "", to, mayEdit: false, warn: null);
+            return Misreading.Describe(stored?.Misreadings.Where(static one => !one.IsAccepted) ?? []).Concat(changes._problems);
         }
     }
 
@@ -154,14 +157,13 @@ internal sealed class TypeChanges
         foreach (JsonElement value in JsonSamples.ValuesOf(older))
         {
             string name = EnumNameOf(value, older)!;
-            bool keepsName = Enum.IsDefined(newer.Info.Type, name);
-            bool keepsMeaning = keepsName
-                ? JsonValues.TryRead(value, newer, out object? read) && read!.Equals(Enum.Parse(newer.Info.Type, name))
+            bool isReadable = Enum.IsDefined(newer.Info.Type, name)
+                ? JsonValues.TryRead(value, newer, out _)
                 : EnumNameOf(value, newer) is not null;
-            if (!keepsMeaning)
+            if (!isReadable)
             {
                 _problems.Add($"{older.Name}.{name} is stored as {value.GetRawText()}, which the newer version reads as "
-                    + $"{EnumNameOf(value, newer) ?? "no value"}: keep the numbers and the stored names of an enum");
+                    + "no value: keep the numbers and the stored names of an enum");
             }
         }
 

@@ -46,6 +46,7 @@ internal sealed class MachineReplica(IStateMachine machine)
     {
         CultureInfo loadingCulture = CultureInfo.CurrentCulture;
         AppliedEntry last = LastEntry;
+        string types = (machine as SimpleStateMachine)?.StateTypes ?? "";
         string error = "";
         Persist();
         if (Step(this, SnapshotOpKind.Capture, default) < 0)
@@ -79,7 +80,7 @@ internal sealed class MachineReplica(IStateMachine machine)
         int Step(MachineReplica replica, SnapshotOpKind kind, Memory<byte> buffer)
         {
             CultureInfo.CurrentCulture = replica == this ? savingCulture : loadingCulture;
-            SnapshotOp op = new(1, kind, last.Index + last.RestoreIndexOffset, buffer);
+            SnapshotOp op = new(1, kind, last.Index + last.RestoreIndexOffset, buffer) { StateTypes = types };
             SnapshotOpResult? result = error.Length == 0 ? replica._runner.CarryOut(op) : null;
             CultureInfo.CurrentCulture = loadingCulture;
             error = result?.Error ?? error;

@@ -74,6 +74,18 @@ public sealed partial class DroppedMemberTests : IDisposable
     }
 
     [Fact]
+    public void An_omitted_value_gets_a_new_default_only_with_the_value_in_the_error()
+    {
+        string types = new StateHolder<OmittingGate>(new(), YardJson.Default).StateTypes;
+        StateHolder<Gate> machine = new(new(1), YardJson.Default);
+        string error = Assert.Throws<JsonException>(() => machine.LoadSnapshot("{}", types)).Message;
+
+        Environment.SetEnvironmentVariable(Variable, error.Split($"{Variable}=")[1]);
+
+        Assert.Equal(new Gate(2), machine.LoadSnapshot("{}", types));
+    }
+
+    [Fact]
     public void An_error_has_no_value_that_would_not_help()
     {
         StateHolder<Delivery> machine = new(new(0), YardJson.Default);
@@ -88,6 +100,10 @@ public sealed partial class DroppedMemberTests : IDisposable
         public List<Bin<int, long>> Bins { get; } = [];
     }
 
+    private sealed record OmittingGate([property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] int Lanes = 0);
+
+    private sealed record Gate(int Lanes = 2);
+
     private sealed record Route(int Id, long Metres);
 
     private sealed record Yard(int Orders, int Parcels, List<Bin<int, long>> Bins);
@@ -95,5 +111,6 @@ public sealed partial class DroppedMemberTests : IDisposable
     private sealed record Bin<TId, TWeight>(TId Id, TWeight Weight);
 
     [JsonSerializable(typeof(Yard)), JsonSerializable(typeof(Delivery)), JsonSerializable(typeof(Route))]
+    [JsonSerializable(typeof(OmittingGate)), JsonSerializable(typeof(Gate))]
     private sealed partial class YardJson : JsonSerializerContext;
 }

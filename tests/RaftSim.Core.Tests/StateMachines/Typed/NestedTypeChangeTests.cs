@@ -34,9 +34,7 @@ public sealed class NestedTypeChangeTests
         (typeof(OneKind), typeof(AddedKind), Whole, Whole),
         (typeof(AddedKind), typeof(OneKind), Whole, Whole),
         (typeof(OneKind), typeof(RenamedKind), "^stops.*'box'", "^stops.*'box'"),
-
-        // Only an upgrade test finds these.
-        (typeof(First), typeof(ReorderedValues), Whole, Whole),
+        (typeof(First), typeof(ReorderedValues), "^stops.*Size.Large is stored as 1", "^stops.*Size.Small is stored as 0"),
         (typeof(OneCopy), typeof(TwoCopies), Whole, Whole),
     ];
 
@@ -55,14 +53,17 @@ public sealed class NestedTypeChangeTests
 
     private interface IVersion
     {
+        /// <summary>The description of its state, and of its commands.</summary>
+        string Types { get; }
+
         /// <summary>Saves the given items, or else two usual ones.</summary>
         string Save(params object[] items);
 
         AppliedEntry Log(object? item = null);
 
-        string Load(string snapshot);
+        string Load(string snapshot, string types = "");
 
-        string Apply(AppliedEntry entry);
+        string Apply(AppliedEntry entry, string types = "");
     }
 
     public static TheoryData<string> ShapeNames => [.. typeof(All<>).GetProperties().Select(shape => shape.Name)];
@@ -71,8 +72,9 @@ public sealed class NestedTypeChangeTests
     [MemberData(nameof(ShapeNames))]
     public void Each_change_has_its_documented_result(string shape) => AssertEach(_changes, change =>
     {
-        Assert.Matches(change.State, VersionOf(shape, change.Reader).Load(VersionOf(shape, change.Writer).Save()));
-        Assert.Matches(change.Command, VersionOf(shape, change.Reader).Apply(VersionOf(shape, change.Writer).Log()));
+        string types = VersionOf(shape, change.Writer).Types;
+        Assert.Matches(change.State, VersionOf(shape, change.Reader).Load(VersionOf(shape, change.Writer).Save(), types));
+        Assert.Matches(change.Command, VersionOf(shape, change.Reader).Apply(VersionOf(shape, change.Writer).Log(), types));
     });
 
     [Theory]
@@ -112,6 +114,8 @@ public sealed class NestedTypeChangeTests
         private readonly StateHolder<TContainer> _machine =
             new(RaftSerializer.Json(ContainerJson.Default).Read<TContainer>("{}"u8.ToArray()), ContainerJson.Default);
 
+        public string Types => _machine.StateTypes;
+
         public string Save(params object[] items)
         {
             Fill(items);
@@ -124,9 +128,12 @@ public sealed class NestedTypeChangeTests
             return _machine.Log(Encoding.UTF8.GetString(_machine.StateToJson()!));
         }
 
-        public string Load(string snapshot) => Describe(() => _machine.LoadSnapshot(snapshot));
+        public string Load(string snapshot, string types) => Describe(() => _machine.LoadSnapshot(snapshot, types));
 
-        public string Apply(AppliedEntry entry) => Describe(() => _machine.ApplyEntry(entry));
+        public string Apply(AppliedEntry entry, string types) =>
+            TypeComparison.Of(types, _machine.Contract.Command, mayEdit: false, Assert.Fail)?.Misreadings is [var first, ..]
+                ? $"stops: {first.Problem}"
+                : Describe(() => _machine.ApplyEntry(entry));
 
         private void Fill(object[] items)
         {

@@ -21,10 +21,11 @@ internal class StateHolder<T>(T state, RaftSerializer? serializer = null, bool s
         return Encoding.UTF8.GetString(source.ReadAll(100));
     }
 
-    public T LoadSnapshot(string snapshot)
+    public T LoadSnapshot(string snapshot, string types = "")
     {
         using ISnapshotSink sink = ((IStateMachine)this).BeginRestore();
         sink.Write(Encoding.UTF8.GetBytes(snapshot));
+        TypesOfSnapshot = types;
         sink.Verify();
         sink.Commit();
         return State;

@@ -10,7 +10,7 @@ public sealed class TypeChangeTests
     private const string Safe = "";
     private const string Renamed = "First.Count seems to be renamed to Amount";
     private const string Retyped = "First.Count changes from Int32 to String";
-    private const string Reordered = "Size.Small is stored as 0, which the newer version reads as Large";
+    private const string Reordered = "Size.Small is stored as 0, which this version reads as Large";
     private const string KindLost = "cannot read Box, which is stored with the discriminator \"box\"";
 
     // The older and the newer type, and what the test says for each role, in the order of TypeRole.

@@ -83,6 +83,19 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
     public IEnumerable<TypeShape> DerivedTypes =>
         (info.PolymorphismOptions?.DerivedTypes ?? []).Select(derived => shapes.Find(derived.DerivedType)).OfType<TypeShape>();
 
+    /// <summary>The derived types that JSON can name, by their discriminators.</summary>
+    public IEnumerable<(string Name, TypeShape Shape)> Kinds =>
+        from kind in info.PolymorphismOptions?.DerivedTypes ?? []
+        let derived = shapes.Find(kind.DerivedType)
+        where kind.TypeDiscriminator is not null && derived is not null
+        select (kind.TypeDiscriminator!.ToString()!, derived);
+
+    /// <summary>Its type if that is an enum, also a nullable one; otherwise <see langword="null"/>.</summary>
+    public Type? EnumType { get; } = (Nullable.GetUnderlyingType(info.Type) ?? info.Type) is { IsEnum: true } type ? type : null;
+
+    /// <summary>What is stored with a state or with commands of this type.</summary>
+    public TypeDescription Description => field ??= new(this, excluded: []);
+
     /// <summary>Whether it is a .NET type, such as BigInteger, whose properties only describe its content.</summary>
     /// <remarks>A struct with setters, such as Point, has its content in them.</remarks>
     public bool IsOpaque { get; } = info.Kind == JsonTypeInfoKind.Object && !info.Type.IsAbstract
