@@ -172,6 +172,39 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
         Assert.Equal([12, 12, 12], totals.Select(total => client.ReadTotal(total.Result)));
     }
 
+    // Twelve commands are in the snapshot and the archive. Three more follow in the log, after the description of their term.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Stored_types_are_compared(string engine)
+    {
+        _cluster.Engine = engine;
+        await Archives.ExtractStoredAsync($"stored-types-{engine}.tar.gz", _directory.Path);
+        await RequireStopAsync(TypeRole.State, "the snapshot");
+        await RequireStopAsync(TypeRole.Command, "the commands of the log");
+
+        _stateMachine = static () => Depot.With([], nameof(Parcels.First));
+        IDepot client = (IDepot)_stateMachine();
+        await StartAsync(engine, servers: 1);
+        QueryReply total = await TestBed.ReplyAsync<QueryReply>(_servers[0], new QueryRequest(client.QueryForTotal()));
+        Assert.Equal(15, client.ReadTotal(total.Result));
+
+        await using ServerHost other = await TestBed.StartSingleAsync(Reordered(TypeRole.State));
+        await using FileStream archive = File.OpenRead(Path.Combine(_directory.Path, "backup.snap"));
+        Exception rejection =
+            await Assert.ThrowsAsync<RaftRequestException>(() => new RaftClient(other).RestoreAsync(archive).DefaultTimeout());
+        Assert.Contains("would misread the snapshot", rejection.Message, StringComparison.Ordinal);
+
+        static IStateMachine Reordered(TypeRole role) => Depot.With([role], nameof(Parcels.ReorderedValues));
+
+        async Task RequireStopAsync(TypeRole role, string data)
+        {
+            _stateMachine = () => Reordered(role);
+            Exception failure = await Assert.ThrowsAsync<ServerFailedException>(
+                async () => await (await StartServerAsync(0)).Completion.DefaultTimeout());
+            Assert.Contains($"would misread {data}", failure.Message, StringComparison.Ordinal);
+        }
+    }
+
     // The log has a null in a plain command and in one of a session, and a tick, each of the kind that keeps null bytes.
     [Theory]
     [ClassData(typeof(Engines))]
