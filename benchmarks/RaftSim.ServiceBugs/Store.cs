@@ -28,9 +28,10 @@ internal sealed class StoreState
 internal class Store(Bug bug, int version)
     : TypedStateMachine<StoreState, StoreCommand, string, StoreQuery, string>(StoreJson.Default, new())
 {
+    // Without the attributes, the constructor would refuse these bugs.
+    [JsonIgnore]
     private static long _staticLeaseId;
 
-    // Without the attribute, the constructor would refuse this bug.
     [JsonIgnore]
     private long _unsavedLeaseId;
 

@@ -31,8 +31,8 @@ internal sealed record RenumberedValue(string Text, bool IsFlag, Misreading Misr
 
             string[] before = [.. same.Select(static one => one.Name)];
             string[] after = [.. namesByValue[read]];
-            string[] moved = before.All(ownNames.Contains) ? before : after.All(storedNames.Contains) ? after : [];
-            if (moved.Length > 0 && !before.Any(after.Contains))
+            string[] moved = before.All(ownNames.Contains) ? before : after;
+            if (moved.Length > 0 && moved.All(storedNames.Contains) && !before.Any(after.Contains))
             {
                 remedy ??= RemedyFor(type, stored);
                 string problem = $"{TypeFacts.NameOf(type)}.{first.Name} is stored as {first.Json.GetRawText()}, which this "

@@ -65,7 +65,7 @@ internal sealed class TypeDescription
         {
             return ObjectOf(
             [
-                ("members", ObjectOf(shape.LoadedMembers.Select(member => (member.Json!.Name, Describe(member, shape))))),
+                ("members", ObjectOf(shape.LoadedMembers.Select(one => (one.Json!.Name, (JsonNode?)Describe(one, shape))))),
                 ("kinds", shape.Kinds.Any() ? ObjectOf(shape.Kinds.Select(kind => (kind.Name, PositionOf(kind.Shape)))) : null),
             ]);
         }
@@ -75,7 +75,7 @@ internal sealed class TypeDescription
         return ObjectOf([("items", PositionOf(shape.Element)), ("keys", PositionOf(keys))]);
     }
 
-    private JsonNode? Describe(MemberShape member, TypeShape owner)
+    private JsonObject Describe(MemberShape member, TypeShape owner)
     {
         JsonObject described = ObjectOf([("type", PositionOf(owner.ConvertedShapeOf(member)))]);
         if (OmittedValues.WrittenBy(owner, member) is { } omitted
