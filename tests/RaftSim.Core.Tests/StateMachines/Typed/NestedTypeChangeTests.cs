@@ -128,9 +128,9 @@ public sealed class NestedTypeChangeTests
             return _machine.Log(Encoding.UTF8.GetString(_machine.StateToJson()!));
         }
 
-        public string Load(string snapshot, string types) => Describe(() => _machine.LoadSnapshot(snapshot, types));
+        public string Load(string snapshot, string types = "") => Describe(() => _machine.LoadSnapshot(snapshot, types));
 
-        public string Apply(AppliedEntry entry, string types) =>
+        public string Apply(AppliedEntry entry, string types = "") =>
             TypeComparison.Of(types, _machine.Contract.Command, mayEdit: false, Assert.Fail)?.Misreadings is [var first, ..]
                 ? $"stops: {first.Problem}"
                 : Describe(() => _machine.ApplyEntry(entry));
