@@ -70,13 +70,26 @@ public sealed partial class StoredTypeScriptTests : IDisposable
         RequireRollback(Follower);
     }
 
-    // The follower knows its leader, but not that anything is committed.
+    [Fact]
+    public void A_server_stops_at_the_commands_of_a_description_that_has_ended_since()
+    {
+        Form(seed: 1, hasSnapshots: false);
+        RollOutTogether<Role, int>();
+
+        Deploy<Role, Reordered>(Follower);
+
+        RequireStop(Follower, InCommands);
+    }
+
+    // The follower knows its leader, but not that anything is committed. Its snapshot precedes the first description.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void A_follower_forwards_no_command_before_it_has_compared_the_types(bool isNew)
     {
-        Form(seed: 1, hasSnapshots: false);
+        _version = static () => new Grants<Role, int>();
+        FormWithLastSnapshot();
+        RollOutTogether<Role, Role>();
         _cluster.Rewrites = static (_, message) =>
             message.Kind == ServerMessageKind.Raft ? ServerMessage.Of(message.Raft with { Commit = LogIndex.Zero }) : message;
         if (isNew)
@@ -92,7 +105,7 @@ public sealed partial class StoredTypeScriptTests : IDisposable
         _cluster.Rewrites = null;
 
         RequireStop(Follower, InCommands);
-        RequireRollback(Follower);
+        RequireRollback(Follower, grants: 13);
     }
 
     [Theory]
@@ -162,12 +175,7 @@ public sealed partial class StoredTypeScriptTests : IDisposable
     [Fact]
     public void A_term_without_a_description_ends_the_earlier_one()
     {
-        Form(seed: 1, hasSnapshots: true, entries: 1);
-        foreach (SimServer server in _cluster.Servers.Select(World.At))
-        {
-            server.Options = server.Options with { SnapshotEntries = 1_000 };
-        }
-
+        FormWithLastSnapshot();
         RollOutTogether<Role, int>();
 
         RollOutTogether<Role, Reordered>();
@@ -232,6 +240,16 @@ public sealed partial class StoredTypeScriptTests : IDisposable
         }
     }
 
+    // The snapshots cover all commands, and no server takes another one after its restart.
+    private void FormWithLastSnapshot()
+    {
+        Form(seed: 1, hasSnapshots: true, entries: 1);
+        foreach (SimServer server in _cluster.Servers.Select(World.At))
+        {
+            server.Options = server.Options with { SnapshotEntries = 1_000 };
+        }
+    }
+
     private Grants<TStored, TSent> Deploy<TStored, TSent>(int server)
         where TStored : struct, Enum
         where TSent : struct
@@ -276,11 +294,11 @@ public sealed partial class StoredTypeScriptTests : IDisposable
         return error;
     }
 
-    private void RequireRollback(int server)
+    private void RequireRollback(int server, int grants = 12)
     {
         Deploy<Role, Role>(server);
         _cluster.AwaitLeader();
-        RequireGrants(12);
+        RequireGrants(grants);
     }
 
     private void RequireGrants(int count) => AssertEach(_cluster.Servers, server => Assert.Equal(
