@@ -12,10 +12,10 @@ internal readonly record struct Divergence(LogIndex Index, bool IsTie)
     /// <summary>Whether a divergence was detected.</summary>
     public bool IsDetected => Index > LogIndex.Zero;
 
-    /// <summary>This server's <c>CodeVersion</c>, if a different one can explain the divergence.</summary>
+    /// <summary>This server's <c>CodeVersion</c> at the time, if a different one can explain the divergence.</summary>
     public int LocalVersion { get; init; }
 
-    /// <summary>That different version.</summary>
+    /// <summary>That different version, which may have been replaced or rolled back since.</summary>
     public int OtherVersion { get; init; }
 
     /// <summary>Whether version skew can explain the divergence.</summary>
@@ -34,14 +34,16 @@ internal readonly record struct Divergence(LogIndex Index, bool IsTie)
     {
         { IsVersionSkew: true } => string.Create(
             CultureInfo.InvariantCulture,
-            $"its CodeVersion {LocalVersion} returns different results than CodeVersion {OtherVersion} at index {Index}"),
+            $"its results up to index {Index} differ from those of other servers, which a change between CodeVersion "
+                + $"{Math.Min(LocalVersion, OtherVersion)} and {Math.Max(LocalVersion, OtherVersion)} can explain"),
         { IsTie: true } => $"its state differs from that of other voters at index {Index}, and no state has a majority",
         _ => $"its state differs from that of the majority at index {Index}",
     };
 
     /// <summary>Describes the divergence of the named server, with the remedy.</summary>
     public string DescribeFor(string server) => IsVersionSkew
-        ? $"{server} disagrees with other servers: {Text}; finish the upgrade if that is intended, or go back to one version"
+        ? $"{server} disagrees with other servers: {Text}; it keeps serving. If this report stays although all servers run one "
+            + "version, compare their states. For the steps, run: raftsim help divergence"
         : $"{server} has diverged: {Text}; it may have the only correct state, so save it before you restart or repair any "
             + "server. For the steps, run: raftsim help divergence";
 }

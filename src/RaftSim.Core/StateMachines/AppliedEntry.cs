@@ -49,8 +49,11 @@ public readonly record struct AppliedEntry(LogIndex Index, Term Term, WallTime T
     /// <summary>Whether the entry only advances the cluster time.</summary>
     internal bool IsTick { get; init; }
 
-    /// <summary>Whether the entry only changes the common <c>CodeVersion</c>, which restarts the running checksum.</summary>
-    internal bool ChangesCodeVersion { get; init; }
+    /// <summary>How the entry restarts the running checksum.</summary>
+    internal ChecksumRestart ChecksumRestart { get; init; }
+
+    /// <summary>Whether the entry only restarts the running checksum.</summary>
+    internal bool RestartsChecksum => ChecksumRestart != ChecksumRestart.None;
 
     /// <summary>Whether its command has required a <see cref="IStateMachine.CodeVersion"/>.</summary>
     internal bool RequiresVersion { get; init; }

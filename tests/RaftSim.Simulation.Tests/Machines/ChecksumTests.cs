@@ -76,7 +76,7 @@ public sealed class ChecksumTests
         Write(world, 12);
         Assert.True(world.RunUntil(() => Reported(world) is [2], _minute));
         Assert.Matches(
-            "^s2 .*its CodeVersion 1 returns different results than CodeVersion 2 .*finish the upgrade",
+            "^s2 .*its results .* differ .*between CodeVersion 1 and 2 .*raftsim help divergence$",
             world.Node(2).Divergence.DescribeFor("s2"));
 
         world.Kill(0);

@@ -92,6 +92,13 @@ internal sealed class LeaderAutopilot(
     public ChecksumVerdict? VerdictOn(ServerId server) => _divergenceDetector.Evaluate(
         server, self.Raft.Configuration, State?.Find(server)?.Stats.Divergence.Index ?? LogIndex.Zero, state.CommonCodeVersion);
 
+    /// <inheritdoc cref="ChecksumRestartRule.Decide"/>
+    public ChecksumRestart FindChecksumRestart(LogIndex lastRestart) => ChecksumRestartRule.Decide(
+        _divergenceDetector.SamplesIn(self.Raft.Configuration),
+        self.Raft.Configuration.Servers.Length,
+        State?.Servers.Any(static server => server.Stats.Divergence.IsDetected) == true,
+        lastRestart);
+
     /// <summary>Compares the leader's own checksums and probes its disk, as a stats request does for followers.</summary>
     public void CheckLocalServer(MonoTime now)
     {

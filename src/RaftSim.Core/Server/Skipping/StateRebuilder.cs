@@ -169,7 +169,7 @@ internal sealed class StateRebuilder(
             DropRestoreBefore(entry.Term, batch);
             if (entry.Kind == EntryKind.Command
                 && (_replicated.Apply(_decoder.DecodeCommand(entry.Payload), entry.Index, entry.Term, out AppliedEntry applied)
-                    == CommandEffect.ForStateMachine || applied.ChangesCodeVersion))
+                    == CommandEffect.ForStateMachine || applied.RestartsChecksum))
             {
                 batch.Add(applied);
             }

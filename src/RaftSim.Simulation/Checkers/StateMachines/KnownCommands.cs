@@ -16,7 +16,7 @@ internal sealed class KnownCommands(IReadOnlyWorld world) : IBuiltInChecker
     private void Check(SimServer server, in AppliedEntry entry)
     {
         // A new version may reject commands that the old one has accepted. It must still apply them.
-        if (server.Code.RunsNew || entry.ChangesCodeVersion || entry.Key?.Refusal is not null
+        if (server.Code.RunsNew || entry.ChecksumRestart != ChecksumRestart.None || entry.Key?.Refusal is not null
             || entry is not { Restore: null, IsTick: false, Session: null or { Verb: SessionVerb.Propose } })
         {
             return;

@@ -153,8 +153,9 @@ internal sealed class StatesOnDisk(AppliedRestores restores) : IBuiltInChecker
     /// <summary>The metadata that a server persists alongside the state of its state machine.</summary>
     internal readonly record struct CheckpointMetadata(int Sessions, RunningChecksum Checksum)
     {
+        // Servers of different versions reach the same index.
         public static CheckpointMetadata Of(SimServer server) =>
-            new(server.Apply!.Metadata.Sessions, server.Apply.Metadata.Checksum);
+            new(server.Apply!.Metadata.Sessions, server.Apply.Metadata.Checksum with { HighestVersion = 0 });
     }
 
     // The tracked state of one incarnation.
