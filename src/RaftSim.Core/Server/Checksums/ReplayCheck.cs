@@ -99,7 +99,7 @@ internal sealed class ReplayCheck(StateDigester state, AppliedState? previous, l
     public void RecordAtStop() => Store(NeedsRecord ? TryGetChecksums() : null);
 
     private static bool MayChangeState(in AppliedEntry entry) =>
-        entry is { ChangesCodeVersion: false, Restore: null or { Verb: RestoreVerb.Commit } };
+        entry is { RestartsChecksum: false, Restore: null or { Verb: RestoreVerb.Commit } };
 
     // A server that has completed a command which the cluster skips, stops, and must then replay the log without it.
     private static ulong IdentityOf(AppliedEntry entry) => Prng.Hash(

@@ -101,7 +101,8 @@ public sealed partial class StateDigestTests
     public void A_verdict_counts_although_a_leader_of_release_0_14_returns_only_a_part_of_the_sample()
     {
         SessionMachine machine = new(Holder<List<string>>([]));
-        ChecksumVerdict verdict = new(SampleOf(machine, """["a"]""") with { Ordered = null }, new(new(1), IsTie: false));
+        ChecksumSample sample = SampleOf(machine, """["a"]""");
+        ChecksumVerdict verdict = new(new(sample.Results, sample.State, sample.Format), new(new(1), IsTie: false));
 
         Assert.True(machine.Checksums.Poll(new(verdict, default, Duration.Zero)).Divergence.IsDetected);
     }
