@@ -25,6 +25,8 @@ public partial class TypedSnapshotBenchmarks
         ReadOnlyMemory<byte> SaveOnly();
 
         object LoadCopy(ReadOnlyMemory<byte> snapshot);
+
+        ulong SavedChecksum();
     }
 
     [Params(10_000, 100_000, 1_000_000)]
@@ -51,6 +53,10 @@ public partial class TypedSnapshotBenchmarks
 
     [Benchmark(Description = "commands blocked"), BenchmarkCategory("pause")]
     public void Capture() => ((IStateMachine)_store).Capture()!.Dispose();
+
+    // A graceful stop and the next start compute this once each.
+    [Benchmark(Description = "replay check"), BenchmarkCategory("pause")]
+    public ulong Checksum() => _store.SavedChecksum();
 
     [Benchmark(Description = "Save and one copy", Baseline = true), BenchmarkCategory("memory")]
     public object SaveAndCopy() => _store.LoadCopy(_store.SaveOnly());
@@ -104,6 +110,8 @@ public partial class TypedSnapshotBenchmarks
         }
 
         public object LoadCopy(ReadOnlyMemory<byte> snapshot) => Serializer.Read<T>(snapshot);
+
+        public ulong SavedChecksum() => GetSavedChecksum();
 
         protected override long Apply(long command, in AppliedEntry entry) => command;
     }
