@@ -79,6 +79,27 @@ public sealed partial class ReplayCheckTests
     }
 
     [Fact]
+    public void The_rollback_of_a_conversion_is_exempt_once()
+    {
+        Run(new Loading(factor: 100), hasSnapshot: true);
+        Run(new Bank(fee: 2), hasSnapshot: true);
+        Assert.Throws<InvariantException>(() => Run(new Bank(fee: 3), hasSnapshot: true));
+    }
+
+    // An entry lists a skip only if that is in its batch, and a replay has larger batches.
+    [Fact]
+    public void A_command_that_both_runs_skip_does_not_end_the_check()
+    {
+        Skip[] skips = [Skip.Of(Entry(2), null)];
+        SessionMachine first = Start(new Bank(fee: 1));
+        Array.ForEach([Entry(1), Entry(2) with { Skips = skips }, Entry(3)], entry => new StateMachineRunner(first).Apply(entry));
+        first.Replay!.RecordAtStop();
+        StateMachineRunner replay = new(Start(new Bank(fee: 2)));
+
+        Assert.Throws<InvariantException>(() => Array.ForEach([1, 2, 3], at => replay.Apply(Entry(at) with { Skips = skips })));
+    }
+
+    [Fact]
     public void Without_a_snapshot_an_override_of_Load_is_exempt_only_with_another_type()
     {
         Run(new Bank(fee: 1));
@@ -195,10 +216,15 @@ public sealed partial class ReplayCheckTests
     private SessionMachine Start(SimpleStateMachine machine, long accepted = 0, bool hasDiverged = false) =>
         new(machine, new(machine.CheckedState!, _stored, accepted, state => _stored = state) { HasDiverged = hasDiverged });
 
-    private void Run(SimpleStateMachine build, long accepted = 0)
+    private void Run(SimpleStateMachine build, long accepted = 0, bool hasSnapshot = false)
     {
         SessionMachine machine = Start(build, accepted);
-        Apply(machine, 1, Last);
+        if (hasSnapshot)
+        {
+            Restore(machine, """{"Balance":9,"Commands":1}""", through: 1);
+        }
+
+        Apply(machine, hasSnapshot ? 2 : 1, Last);
         machine.Replay!.RecordAtStop();
     }
 
@@ -214,10 +240,10 @@ public sealed partial class ReplayCheckTests
     {
         public override int CodeVersion => version;
 
-        protected override int Apply(int amount, in AppliedEntry entry)
+        protected override int Apply(int command, in AppliedEntry entry)
         {
-            State = State with { Balance = State.Balance + amount - fee, Commands = State.Commands + 1 };
-            return amount >= 0 ? version : throw new ArgumentOutOfRangeException(nameof(amount));
+            State = State with { Balance = State.Balance + command - fee, Commands = State.Commands + 1 };
+            return command >= 0 ? version : throw new ArgumentOutOfRangeException(nameof(command));
         }
     }
 
@@ -232,7 +258,8 @@ public sealed partial class ReplayCheckTests
 
     private sealed class Migrating() : TypedStateMachine<AccountInCents, int, int, int, int>(BankJson.Default, new())
     {
-        protected override int Apply(int amount, in AppliedEntry entry) => (State = new(State.Balance + (100 * amount))).Balance;
+        protected override int Apply(int command, in AppliedEntry entry) =>
+            (State = new(State.Balance + (100 * command))).Balance;
 
         protected override void Load(ReadOnlyMemory<byte> state) => State = new(100 * Serializer.Read<Account>(state).Balance);
     }

@@ -8,8 +8,9 @@ namespace RaftSim.Server;
 // 2. A snapshot makes the changed state permanent. None is begun before that entry, and the server stops at it.
 // 3. The record is replaced before it has been compared. Nothing is recorded until then, so the previous build finds it again.
 // 4. A half-changed state is recorded. The last entry is forgotten before the state changes, and known again only afterwards.
-// 5. A correct server stops. A record counts only for the entry that it was made after, with the same latest skip. An older
-//    record is as true as a newer one, and a missing one only leaves the replay unchecked.
+// 5. A correct server stops. A record counts only for the entry that it was made after, and not if the replay skips a command
+//    that the server had completed. An older record is as true as a newer one, and a missing one only leaves the replay
+//    unchecked.
 // 6. A setting that was left in place accepts the next change, too. Each record has the highest value so far.
 
 /// <summary>
@@ -25,8 +26,11 @@ internal sealed class ReplayCheck(StateDigester state, AppliedState? previous, l
     private const int NamedMembersMax = 3;
 
     private readonly long _highestAccepted = Math.Max(accepted, previous?.Accepted ?? 0);
+    private readonly ulong? _previousLayout = previous?.Layout;
     private AppliedState? _expected = previous;
     private LogIndex _recorded;
+    private LogIndex _skipped;
+    private LogIndex _snapshot;
 
     // The entry that has last changed the state; null while it changes, and if it is that of a snapshot.
     private AppliedEntry? _last;
@@ -45,6 +49,9 @@ internal sealed class ReplayCheck(StateDigester state, AppliedState? previous, l
 
     private bool NeedsRecord => _expected is null && _last?.Index > _recorded;
 
+    // Without a snapshot, only a changed type shows that an overridden Load would have converted the state.
+    private bool IsConverted => state.HasConverted ?? (state.HasCustomLoad && _previousLayout is { } was && was != state.Layout);
+
     /// <summary>Discards the previous record, because the log lacks its entry.</summary>
     public void Cancel() => _expected = null;
 
@@ -58,7 +65,11 @@ internal sealed class ReplayCheck(StateDigester state, AppliedState? previous, l
     }
 
     /// <summary>Must be called before a snapshot that ends at an index replaces the state.</summary>
-    public void BeforeSnapshot(LogIndex through) => Forget(through);
+    public void BeforeSnapshot(LogIndex through)
+    {
+        _snapshot = through;
+        Forget(through);
+    }
 
     /// <summary>After an entry: returns why the server must stop; <see langword="null"/> if it need not.</summary>
     public string? AfterApply(in AppliedEntry entry)
@@ -69,6 +80,7 @@ internal sealed class ReplayCheck(StateDigester state, AppliedState? previous, l
         }
 
         _last = entry;
+        _skipped = IsSkipped(entry) ? LogIndex.Max(_skipped, entry.Index) : _skipped;
         if (_expected is not { } expected || entry.Index != expected.Index)
         {
             return null;
@@ -101,10 +113,20 @@ internal sealed class ReplayCheck(StateDigester state, AppliedState? previous, l
     private static bool MayChangeState(in AppliedEntry entry) =>
         entry is { RestartsChecksum: false, Restore: null or { Verb: RestoreVerb.Commit } };
 
-    // A server that has completed a command which the cluster skips, stops, and must then replay the log without it.
-    private static ulong IdentityOf(AppliedEntry entry) => Prng.Hash(
-        Skip.Of(entry, wakeAt: null).Checksum,
-        (entry.Skips ?? []).Select(static skip => skip.Index).Where(index => index <= entry.Index).DefaultIfEmpty().Max().Value);
+    private static ulong IdentityOf(in AppliedEntry entry) => Skip.Of(entry, wakeAt: null).Checksum;
+
+    private static bool IsSkipped(in AppliedEntry entry)
+    {
+        foreach (Skip skip in entry.Skips ?? [])
+        {
+            if (skip.Matches(entry))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     private void Forget(LogIndex passed)
     {
@@ -112,9 +134,9 @@ internal sealed class ReplayCheck(StateDigester state, AppliedState? previous, l
         _expected = _expected?.Index > passed ? _expected : null;
     }
 
-    // Without a snapshot, only a changed type shows that an overridden Load would have converted the state.
-    private bool IsExempt(AppliedState expected) => HasDiverged || accepted > expected.Accepted
-        || (state.HasConverted ?? (state.HasCustomLoad && state.Layout != expected.Layout));
+    // The rollback of a conversion loads the same snapshot without it.
+    private bool IsExempt(AppliedState expected) => HasDiverged || accepted > expected.Accepted || _skipped > expected.Skipped
+        || IsConverted || expected.ConvertedFrom == _snapshot;
 
     private StateChecksums? TryGetChecksums()
     {
@@ -134,7 +156,10 @@ internal sealed class ReplayCheck(StateDigester state, AppliedState? previous, l
         if (checksums is not null && NeedsRecord && _last is { } entry)
         {
             _recorded = entry.Index;
-            store(new(entry.Index, IdentityOf(entry), state.Layout, _highestAccepted, checksums.Members));
+            store(new(entry.Index, IdentityOf(entry), state.Layout, _highestAccepted, checksums.Members)
+            {
+                Skipped = _skipped, ConvertedFrom = IsConverted ? _snapshot : null,
+            });
         }
     }
 

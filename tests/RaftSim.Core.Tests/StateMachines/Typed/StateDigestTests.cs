@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using RaftSim.Server;
@@ -66,6 +67,10 @@ public sealed partial class StateDigestTests
         Assert.Equal(machine.GetStateChecksum(), machine.GetStateChecksum());
     }
 
+    [Fact]
+    public void A_member_that_looks_computed_counts_if_the_class_saves_its_state_itself() =>
+        Assert.False(SampleOf(new SelfSaving(new(1))).AgreesWith(SampleOf(new SelfSaving(new(2)))));
+
     // Servers of different releases compare these numbers.
     [Fact]
     public void The_algorithms_stay_the_same()
@@ -117,6 +122,7 @@ public sealed partial class StateDigestTests
         Assert.Equal(["State"], Changed<List<string>, HashSet<string>>(["a", "a"], ["a"]));
         Assert.Equal(["State(cat).Age"], Changed<Animal, Animal>(new Cat(1), new Cat(2)));
         Assert.Equal(["State.Value"], Changed(new Tree(1, new(2, new(3))), new Tree(1, new(2, new(4)))));
+        Assert.Equal(["State.Value"], Changed(new Converting<Pair>(new(1, 2)), new Converting<Pair>(new(1, 3))));
         Assert.Equal(["State.Left"], Changed(new Pair(1, 2), new Triple(9, 2, 3)));
     }
 
@@ -125,6 +131,8 @@ public sealed partial class StateDigestTests
     {
         Assert.Empty(Changed(new Pair(1, 2), new Triple(1, 2, 3)));
         Assert.Empty(Changed(new Triple(1, 2, 3), new Pair(1, 2)));
+        Assert.Empty(Changed(new Converting<Pair>(new(1, 2)), new Converting<Triple>(new(1, 2, 0))));
+        Assert.Empty(Changed(new Tree(1, new(2), new(3)), new Chain(1, new(2))));
         Assert.Empty(Changed(new Box<double>(3), new Box<decimal>(3.00m)));
         Assert.Empty(Changed(new Box<string?>(null), new Sparse(null)));
         Assert.Empty(Changed(new Box<Role>(Role.Admin), new Named(Role.Admin)));
@@ -183,6 +191,32 @@ public sealed partial class StateDigestTests
 
     internal sealed record Tree(int Value, Tree? Left = null, Tree? Right = null);
 
+    internal sealed record Chain(int Value, Chain? Left = null);
+
+    internal sealed record Converting<T>([property: JsonConverter(typeof(DelegatingFactory))] T Value);
+
+    internal sealed class Hidden(int balance)
+    {
+        public int Balance => balance;
+    }
+
+    internal sealed class DelegatingFactory : JsonConverterFactory
+    {
+        public override bool CanConvert(Type typeToConvert) => true;
+
+        public override JsonConverter CreateConverter(Type typeToConvert, JsonSerializerOptions options) =>
+            typeToConvert == typeof(Pair) ? new Delegating<Pair>() : new Delegating<Triple>();
+    }
+
+    internal sealed class Delegating<T> : JsonConverter<T>
+    {
+        public override T? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            (T?)JsonSerializer.Deserialize(ref reader, typeof(T), DigestJson.Default);
+
+        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
+            JsonSerializer.Serialize(writer, value, typeof(T), DigestJson.Default);
+    }
+
     [JsonDerivedType(typeof(Cat), "cat"), JsonDerivedType(typeof(Dog), 2)]
     internal abstract record Animal;
 
@@ -207,12 +241,22 @@ public sealed partial class StateDigestTests
     [JsonSerializable(typeof(Box<string>)), JsonSerializable(typeof(Box<Role>)), JsonSerializable(typeof(Box<byte[]>))]
     [JsonSerializable(typeof(Box<DateTime>)), JsonSerializable(typeof(Box<DateTimeOffset>)), JsonSerializable(typeof(Triple))]
     [JsonSerializable(typeof(Sparse)), JsonSerializable(typeof(OmittingZero)), JsonSerializable(typeof(Named))]
-    [JsonSerializable(typeof(Counting))]
+    [JsonSerializable(typeof(Counting)), JsonSerializable(typeof(Chain)), JsonSerializable(typeof(Hidden))]
+    [JsonSerializable(typeof(Converting<Pair>)), JsonSerializable(typeof(Converting<Triple>))]
     internal sealed partial class DigestJson : JsonSerializerContext;
 
     private sealed class Overriding(List<string> state) : StateHolder<List<string>>(state, DigestJson.Default)
     {
         public override ulong? GetStateChecksum() => GetSavedChecksum();
+    }
+
+    private sealed class SelfSaving(Hidden state) : TypedStateMachine<Hidden, int, int, int, int>(DigestJson.Default, state)
+    {
+        protected override int Apply(int command, in AppliedEntry entry) => command;
+
+        protected override void Save(IBufferWriter<byte> state) => state.Write(BitConverter.GetBytes(State.Balance));
+
+        protected override void Load(ReadOnlyMemory<byte> state) => State = new(BitConverter.ToInt32(state.Span));
     }
 
     private sealed class Wrapping(IStateMachine inner) : SimpleStateMachine

@@ -13,6 +13,7 @@ public sealed partial class ChangedReplayTests : IDisposable
     private readonly TempDirectory _directory = new();
     private MidpointRounding _rounding = MidpointRounding.ToEven;
     private long _accepted;
+    private int _version;
 
     [GeneratedRegex(@"has changed State\.Balance, .* AcceptReplay=(?<value>\d+);", RegexOptions.ExplicitCapture, 1_000)]
     private static partial Regex Error { get; }
@@ -50,12 +51,14 @@ public sealed partial class ChangedReplayTests : IDisposable
         Assert.Equal(value + 1, await ValueInErrorAsync(first));
     }
 
+    // Its snapshot follows a change of CodeVersion, and so has a running checksum of format 2.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_stored_record_of_format_1_is_compared(string engine)
     {
         await Archives.ExtractStoredAsync($"applied-{engine}.tar.gz", _directory.Path);
         _accepted = 2027010901;
+        _version = 1;
         await using LocalCluster cluster = await StartAsync(engine, servers: 1);
         Assert.Equal(1.20m, await BalanceAsync(cluster.Servers[0]));
         await cluster.Servers[0].StopAsync().DefaultTimeout();
@@ -72,11 +75,16 @@ public sealed partial class ChangedReplayTests : IDisposable
     public async Task A_damaged_record_or_one_of_a_later_format_is_ignored()
     {
         AppliedFile file = new(_directory.Path);
-        file.Record(new(new(5), Entry: 6, Layout: 7, Accepted: 8, [new("State", 1, 2, 3)]));
+        file.Record(new(new(5), Entry: 6, Layout: 7, Accepted: 8, [new("State", 1, 2, 3)])
+        {
+            Skipped = new(4), ConvertedFrom = new(0),
+        });
         await file.Written;
         string path = Path.Combine(_directory.Path, AppliedFile.FileName);
         byte[] whole = await File.ReadAllBytesAsync(path);
-        Assert.Equal(new("State", 1, 2, 3), Assert.Single(file.Read()!.Members));
+        AppliedState read = file.Read()!;
+        Assert.Equal(new(new(5), 6, 7, 8, read.Members) { Skipped = new(4), ConvertedFrom = new(0) }, read);
+        Assert.Equal(new("State", 1, 2, 3), Assert.Single(read.Members));
 
         for (int at = 0; at < whole.Length; at++)
         {
@@ -113,7 +121,7 @@ public sealed partial class ChangedReplayTests : IDisposable
     }
 
     private Task<LocalCluster> StartAsync(string engine, int servers) =>
-        TestBed.StartAsync(servers, _directory.Path, new(), _ => new Bank(_rounding), Configure, engine);
+        TestBed.StartAsync(servers, _directory.Path, new(), _ => new Bank(_rounding, _version), Configure, engine);
 
     private void Configure(RaftServerOptions options)
     {
@@ -126,12 +134,14 @@ public sealed partial class ChangedReplayTests : IDisposable
     [JsonSerializable(typeof(Account)), JsonSerializable(typeof(bool))]
     internal sealed partial class RoundingJson : JsonSerializerContext;
 
-    private sealed class Bank(MidpointRounding rounding)
+    private sealed class Bank(MidpointRounding rounding, int version)
         : TypedStateMachine<Account, decimal, bool, bool, decimal>(RoundingJson.Default, new(0))
     {
-        protected override bool Apply(decimal amount, in AppliedEntry entry)
+        public override int CodeVersion => version;
+
+        protected override bool Apply(decimal command, in AppliedEntry entry)
         {
-            State = new(State.Balance + Math.Round(amount, 1, rounding));
+            State = new(State.Balance + Math.Round(command, 1, rounding));
             return true;
         }
 

@@ -86,11 +86,11 @@ public sealed partial class ChangedReplayTests
     // No result shows the fee.
     private sealed class Bank(int fee) : TypedStateMachine<Account, int, int, int, int>(ChangedReplayJson.Default, new(0))
     {
-        protected override int Apply(int cents, in AppliedEntry entry)
+        protected override int Apply(int command, in AppliedEntry entry)
         {
-            State = new(State.Cents + cents - fee);
-            entry.Publish(cents, Serializer);
-            return cents;
+            State = new(State.Cents + command - fee);
+            entry.Publish(command, Serializer);
+            return command;
         }
 
         protected override int Query(int query) => State.Cents;

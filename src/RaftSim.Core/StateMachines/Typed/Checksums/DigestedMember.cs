@@ -10,10 +10,12 @@ namespace RaftSim.Server;
 /// <summary>
 /// Collects the <see cref="MemberChecksum"/> of one member, or of the items of one collection, during a
 /// <see cref="StateDigest"/>. These objects form a tree, which grows as the digest meets the values. All levels of a recursive
-/// type share their members.
+/// type share their members, so those are comparable only while the type holds itself through the same members.
 /// </summary>
 internal sealed class DigestedMember
 {
+    private const int ConvertedNamesMax = 1_000;
+
     private readonly DigestedMember? _parent;
     private readonly List<DigestedMember> _all;
     private readonly TypeShape? _shape;
@@ -21,6 +23,7 @@ internal sealed class DigestedMember
     private readonly ulong _collections;
     private readonly ulong _form;
     private readonly List<(byte[] Discriminator, Property[] Properties)> _kinds;
+    private readonly SortedSet<ulong> _convertedNames = [];
     private uint _tokens;
     private ulong _sum;
 
@@ -65,13 +68,17 @@ internal sealed class DigestedMember
 
     /// <summary>The checksums of all members in the tree.</summary>
     public MemberChecksum[] Checksums =>
-        [.. _all.Select(static one => new MemberChecksum(one._path, one._form, one._tokens, one._sum))];
+    [
+        .. from one in _all
+           where one._convertedNames.Count < ConvertedNamesMax
+           select new MemberChecksum(one._path, one._convertedNames.Aggregate(one._form, Prng.Hash), one._tokens, one._sum),
+    ];
 
     public static DigestedMember RootOf(TypeShape state) => new(
         null, state, "State", Digest.Of(Encoding.UTF8.GetBytes(state.Info.Options.Encoder?.GetType().Name ?? "")), false);
 
     /// <summary>Returns the written members of an object, if a reader stands at the value of its discriminator.</summary>
-    public Property[] PropertiesOfKind(in Utf8JsonReader reader)
+    public Property[] PropertiesOfKind(ref Utf8JsonReader reader)
     {
         if (FindKind(reader.ValueSpan) is { } known)
         {
@@ -91,6 +98,18 @@ internal sealed class DigestedMember
     {
         _tokens |= 1U << (int)(token == JsonTokenType.True ? JsonTokenType.False : token);
         _sum = unchecked(_sum + Prng.Hash(place, value));
+    }
+
+    /// <summary>
+    /// Adds the hash of a name inside a value that a converter has written. Another build may have added or removed a member
+    /// there, so such values are comparable only with the same names. Too many of them are the keys of a dictionary.
+    /// </summary>
+    public void AddConvertedName(ulong name)
+    {
+        if (_convertedNames.Count < ConvertedNamesMax)
+        {
+            _convertedNames.Add(name);
+        }
     }
 
     // Types of one family write equal values as the same text. A class of the user may be renamed, and a number widened.
@@ -141,7 +160,7 @@ internal sealed class DigestedMember
         this,
         kind.ConvertedShapeOf(member),
         $"{_path}{suffix}.{member.Json!.Name}",
-        _collections,
+        Digest.Of(Encoding.UTF8.GetBytes(_shape!.RecursiveMembers), _collections),
         omitsDefault: member is { IgnoreCondition: JsonIgnoreCondition.WhenWritingDefault, Type.IsValueType: true });
 
     /// <summary>A member that an object writes.</summary>

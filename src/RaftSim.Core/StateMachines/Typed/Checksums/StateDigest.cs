@@ -57,10 +57,11 @@ internal sealed class StateDigest : JsonTokenWriter
         switch (reader.TokenType)
         {
             case JsonTokenType.PropertyName when _current.Kind == ContainerKind.Object:
-                BeginMember(reader);
+                BeginMember(ref reader);
                 break;
             case JsonTokenType.PropertyName:
                 _current.Key = HashOf(reader.ValueSpan, reader.TokenType);
+                _current.Converted?.AddConvertedName(_current.Key);
                 break;
             case JsonTokenType.StartObject or JsonTokenType.StartArray:
                 Open(reader.TokenType);
@@ -69,7 +70,7 @@ internal sealed class StateDigest : JsonTokenWriter
                 Close(reader.TokenType);
                 break;
             default:
-                AddScalar(reader);
+                AddScalar(ref reader);
                 break;
         }
     }
@@ -101,11 +102,11 @@ internal sealed class StateDigest : JsonTokenWriter
             : number;
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private void BeginMember(in Utf8JsonReader reader)
+    private void BeginMember(ref Utf8JsonReader reader)
     {
         Container owner = _current;
         owner.IsAtDiscriminator = owner.Member!.DiscriminatorName is { } name && reader.ValueTextEquals(name);
-        DigestedMember.Property? property = owner.IsAtDiscriminator ? null : owner.Find(reader);
+        DigestedMember.Property? property = owner.IsAtDiscriminator ? null : owner.Find(ref reader);
 
         // An unknown name is one of extension data.
         owner.Key = property?.NameHash ?? HashOf(reader.ValueSpan, reader.TokenType);
@@ -114,7 +115,7 @@ internal sealed class StateDigest : JsonTokenWriter
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private void AddScalar(in Utf8JsonReader reader)
+    private void AddScalar(ref Utf8JsonReader reader)
     {
         Container owner = _current;
         JsonTokenType token = reader.TokenType;
@@ -122,7 +123,7 @@ internal sealed class StateDigest : JsonTokenWriter
         ulong value = HashOf(text, token);
         if (owner.IsAtDiscriminator)
         {
-            owner.Properties = owner.Member!.PropertiesOfKind(reader);
+            owner.Properties = owner.Member!.PropertiesOfKind(ref reader);
             owner.Keys = value;
             return;
         }
@@ -157,6 +158,7 @@ internal sealed class StateDigest : JsonTokenWriter
         };
         _current = outer.Inner ??= new(outer);
         _current.Begin(kind, member, items, isFreeJson);
+        _current.Converted = member is { Kind: JsonTypeInfoKind.None, IsFreeJson: false } ? member : outer.Converted;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -189,6 +191,9 @@ internal sealed class StateDigest : JsonTokenWriter
         public DigestedMember? Member { get; private set; }
 
         public DigestedMember? Next { get; set; }
+
+        // The member whose converter has written it.
+        public DigestedMember? Converted { get; set; }
 
         public DigestedMember.Property[]? Properties { get; set; }
 
@@ -231,7 +236,7 @@ internal sealed class StateDigest : JsonTokenWriter
 
         // The serializer writes the members in their order, so the first one that is tried is usually right.
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        public DigestedMember.Property? Find(in Utf8JsonReader reader)
+        public DigestedMember.Property? Find(ref Utf8JsonReader reader)
         {
             DigestedMember.Property[] properties = Properties ??= Member!.Properties;
             for (int tried = 0; tried < properties.Length; tried++)

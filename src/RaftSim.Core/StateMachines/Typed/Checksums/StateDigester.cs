@@ -16,6 +16,9 @@ internal sealed class StateDigester(TypeShape shape, ulong schemaHash)
 
     public required bool HasCustomLoad { get; init; }
 
+    /// <summary>Whether the class saves its state itself, so that a member that looks computed may be stored.</summary>
+    public required bool HasCustomFormat { private get; init; }
+
     /// <inheritdoc cref="StateLayout.HashOf"/>
     public ulong Layout { get; } = StateLayout.HashOf(shape, schemaHash);
 
@@ -24,7 +27,7 @@ internal sealed class StateDigester(TypeShape shape, ulong schemaHash)
 
     /// <summary>Returns the result of <see cref="IStateMachine.GetStateChecksum"/>, with a limit on the state's size.</summary>
     public ulong? GetChecksum(long bytesMax) =>
-        UnorderedChecksum.TryInclude(Layout) ? GetUnordered(bytesMax) : GetChecksums(bytesMax)?.Total;
+        HasCustomFormat || UnorderedChecksum.TryInclude(Layout) ? GetUnordered(bytesMax) : GetChecksums(bytesMax)?.Total;
 
     /// <summary>
     /// Returns the members that have other values in the state than in some JSON. It leaves out those that the JSON lacks, which

@@ -18,6 +18,27 @@ internal static class StateLayout
     public static bool IsList(TypeShape shape) => shape is { Info.Kind: JsonTypeInfoKind.Enumerable, IsSet: false }
         && (!shape.Info.Type.IsInterface || TypeFacts.WithSupertypes(shape.Info.Type).Any(PromisesOrder));
 
+    /// <summary>Returns the names of the stored members through which a type can hold itself.</summary>
+    public static string RecursiveMembersOf(TypeShape shape)
+    {
+        List<TypeShape> reachable = shape.Reachable(static member => member.IsLoaded);
+        List<TypeShape?> holders = [shape];
+        while (reachable.Find(one => !holders.Contains(one) && PartsOf(one).Any(holders.Contains)) is { } next)
+        {
+            holders.Add(next);
+        }
+
+        IEnumerable<string> names =
+            from owner in reachable
+            from member in owner.LoadedMembers
+            where holders.Contains(owner.ShapeOf(member))
+            select member.Json!.Name;
+        return string.Join(' ', names.Order(StringComparer.Ordinal));
+    }
+
+    private static IEnumerable<TypeShape?> PartsOf(TypeShape shape) =>
+        [shape.Element, .. shape.DerivedTypes, .. shape.LoadedMembers.Select(shape.ShapeOf)];
+
     private static ulong AddName(ulong hash, MemberShape member) => Digest.Of(member.JsonName, hash);
 
     private static bool PromisesOrder(Type type) => TypeFacts.Is(type, typeof(IList<>))

@@ -93,6 +93,9 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
     /// <summary>Its type if that is an enum, also a nullable one; otherwise <see langword="null"/>.</summary>
     public Type? EnumType { get; } = (Nullable.GetUnderlyingType(info.Type) ?? info.Type) is { IsEnum: true } type ? type : null;
 
+    /// <inheritdoc cref="StateLayout.RecursiveMembersOf"/>
+    public string RecursiveMembers => field ??= StateLayout.RecursiveMembersOf(this);
+
     /// <summary>What is stored with a state or with commands of this type.</summary>
     public TypeDescription Description => field ??= new(this, excluded: []);
 
