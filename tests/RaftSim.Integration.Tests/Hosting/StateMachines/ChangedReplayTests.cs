@@ -59,7 +59,7 @@ public sealed partial class ChangedReplayTests : IDisposable
         await Archives.ExtractStoredAsync($"applied-{engine}.tar.gz", _directory.Path);
         _accepted = 2027010901;
         _version = 1;
-        await using LocalCluster cluster = await StartAsync(engine, servers: 1);
+        await using LocalCluster cluster = await StartAsync(engine, servers: 2);
         Assert.Equal(1.20m, await BalanceAsync(cluster.Servers[0]));
         await cluster.Servers[0].StopAsync().DefaultTimeout();
         await Archives.ExtractStoredAsync($"applied-{engine}.tar.gz", Path.Combine(_directory.Path, "stored"));
