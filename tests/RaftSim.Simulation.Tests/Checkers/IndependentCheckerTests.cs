@@ -10,7 +10,7 @@ namespace RaftSim.Simulation.Tests.Checkers;
 public sealed class IndependentCheckerTests
 {
     // The members that checkers may call. They look up or decode the data of a server, or ask the user's state machine.
-    // The digest only compares the members of a user's state.
+    // The digests only compare the members of a user's state.
     private static readonly string[] _lookUps =
     [
         "AbsentServer.get_JoinedAs",
@@ -35,7 +35,8 @@ public sealed class IndependentCheckerTests
         "ServerNode.get_IsReadyToStop", "ServerNode.get_IsRecordingStop", "ServerNode.get_IsRestoring",
         "ServerNode.get_IsStarted",
         "ServerNode.get_Raft", "ServerNode.get_State",
-        "SessionMachine.IsForMachine", "SessionMap.Decode", "SimpleStateMachine.StateToJson", "SnapshotMap.Decode",
+        "SessionMachine.IsForMachine", "SessionMap.Decode", "SimpleStateMachine.StateToJson",
+        "SimpleStateMachine.get_CheckedState", "SnapshotMap.Decode", "StateDigester.FindChanged",
         "WireCodec.DecodeCommand", "WireDecoder.DecodeCommand",
     ];
 
