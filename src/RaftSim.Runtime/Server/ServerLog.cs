@@ -48,6 +48,9 @@ internal static partial class ServerLog
     [LoggerMessage(15, LogLevel.Warning, "{Server} may lose data in JSON: {Problem}")]
     public static partial void TypeProblem(ILogger logger, string server, string problem);
 
+    [LoggerMessage(62, LogLevel.Warning, "{Server}: {Change}")]
+    public static partial void ReplayAccepted(ILogger logger, string server, string change);
+
     [LoggerMessage(60, LogLevel.Warning,
         "The table of idempotency keys on {Server} is nearly full, with {Count} of {Limit} keys. " + KeyTableAdvice)]
     public static partial void KeyTableNearlyFull(ILogger logger, string server, int count, int limit, int highestLimit);

@@ -15,6 +15,7 @@ public sealed partial class ReplayCheckTests
     private static readonly WallTime _today = WallTime.FromDateTimeOffset(new(2027, 1, 9, 12, 0, 0, TimeSpan.Zero));
 
     private AppliedState? _stored;
+    private string? _acceptance;
 
     [Fact]
     public void A_replay_that_changes_a_member_stops_and_the_previous_build_still_starts()
@@ -43,6 +44,7 @@ public sealed partial class ReplayCheckTests
     {
         Run(new Bank(fee: 1));
         Run(new Bank(fee: 2), Value);
+        Assert.EndsWith("State.Balance, which the setting AcceptReplay accepts", _acceptance, StringComparison.Ordinal);
 
         string error = Assert.Throws<InvariantException>(() => Run(new Bank(fee: 3), Value)).Message;
         Assert.Contains($"AcceptReplay={Value + 1};", error, StringComparison.Ordinal);
@@ -214,7 +216,10 @@ public sealed partial class ReplayCheckTests
     }
 
     private SessionMachine Start(SimpleStateMachine machine, long accepted = 0, bool hasDiverged = false) =>
-        new(machine, new(machine.CheckedState!, _stored, accepted, state => _stored = state) { HasDiverged = hasDiverged });
+        new(machine, new(machine.CheckedState!, _stored, accepted, state => _stored = state)
+        {
+            HasDiverged = hasDiverged, OnAccepted = change => _acceptance = change,
+        });
 
     private void Run(SimpleStateMachine build, long accepted = 0, bool hasSnapshot = false)
     {

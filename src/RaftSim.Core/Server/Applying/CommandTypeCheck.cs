@@ -1,3 +1,4 @@
+using System.Text.Json;
 using RaftSim.Raft;
 
 namespace RaftSim.Server;
@@ -17,6 +18,7 @@ namespace RaftSim.Server;
 internal sealed class CommandTypeCheck(ThisServer self, ClusterState state)
 {
     private RecordedTypes? _compared;
+    private TypeComparison? _types;
 
     /// <summary>What this server would misread in commands of the recorded type; <see langword="null"/> if nothing.</summary>
     public string? Error { get; private set; }
@@ -27,12 +29,36 @@ internal sealed class CommandTypeCheck(ThisServer self, ClusterState state)
         if (!ReferenceEquals(_compared, state.CommandTypes) && self.Machine is SimpleStateMachine machine)
         {
             _compared = state.CommandTypes;
-            TypeComparison? types =
+            _types =
                 TypeComparison.Of(_compared?.Description ?? "", machine.Contract?.Command, mayEdit: false, machine.OnTypeProblem);
-            Error = types?.Misreadings.FindAll(static one => !one.IsAccepted) is [_, ..] misreadings
+            Error = _types?.Misreadings.FindAll(static one => !one.IsAccepted) is [_, ..] misreadings
                 ? $"{Misreading.ErrorFor("the commands of the log", misreadings)}. If no command in the log has such a value, "
                     + $"and no other version will send one, {Misreading.AdviceToAccept(misreadings)}"
                 : null;
+        }
+    }
+
+    /// <summary>
+    /// Returns why a committed command must not be applied. The operator's variable accepts a renumbered enum only as long as no
+    /// command has such a value.
+    /// </summary>
+    public string? FindError(ReadOnlyMemory<byte> command, LogIndex index)
+    {
+        if (Error is not null || _types is not { Misreadings.Count: > 0 } || command.IsEmpty)
+        {
+            return Error;
+        }
+
+        try
+        {
+            TypeShape type = ((SimpleStateMachine)self.Machine!).Contract!.Command!;
+            using JsonDocument json = JsonWalker.Parse(command, type);
+            return MisreadValues.FindError(json.RootElement, type, _types, $"the command at index {index}");
+        }
+        catch (JsonException)
+        {
+            // Applying it reports that.
+            return null;
         }
     }
 

@@ -41,6 +41,9 @@ internal sealed class ReplayCheck(StateDigester state, AppliedState? previous, l
     /// <summary>Whether the server was reported as diverged when it stopped. Its replay may then repair it.</summary>
     public bool HasDiverged { get; init; }
 
+    /// <summary>Is told which members a replay has changed, if the setting accepts that.</summary>
+    public Action<string>? OnAccepted { get; init; }
+
     /// <summary>The entry after which the replay is compared; 0 for none.</summary>
     public LogIndex Index { get; } = previous?.Index ?? LogIndex.Zero;
 
@@ -90,8 +93,16 @@ internal sealed class ReplayCheck(StateDigester state, AppliedState? previous, l
         if (replayed is not null && !IsExempt(expected)
             && MemberChecksum.FindChanged(expected.Members, replayed.Members).ToArray() is [_, ..] changed)
         {
-            HasFailed = true;
-            return Describe(changed, entry);
+            string more = changed.Length > NamedMembersMax ? $" and {changed.Length - NamedMembersMax} more" : "";
+            string change = $"the replay of the log up to index {entry.Index} has changed "
+                + string.Join(", ", changed.Take(NamedMembersMax)) + more;
+            HasFailed = accepted <= expected.Accepted;
+            if (HasFailed)
+            {
+                return change + RemedyAt(entry.Time);
+            }
+
+            OnAccepted?.Invoke($"{change}, which the setting {Setting} accepts");
         }
 
         _expected = null;
@@ -135,8 +146,8 @@ internal sealed class ReplayCheck(StateDigester state, AppliedState? previous, l
     }
 
     // The rollback of a conversion loads the same snapshot without it.
-    private bool IsExempt(AppliedState expected) => HasDiverged || accepted > expected.Accepted || _skipped > expected.Skipped
-        || IsConverted || expected.ConvertedFrom == _snapshot;
+    private bool IsExempt(AppliedState expected) =>
+        HasDiverged || _skipped > expected.Skipped || IsConverted || expected.ConvertedFrom == _snapshot;
 
     private StateChecksums? TryGetChecksums()
     {
@@ -165,14 +176,12 @@ internal sealed class ReplayCheck(StateDigester state, AppliedState? previous, l
 
     // The value grows with the date, like the serial number of a DNS zone. So a server that has joined after the previous value
     // was removed from the settings also names one that is new to the others.
-    private string Describe(string[] changed, in AppliedEntry entry)
+    private string RemedyAt(WallTime time)
     {
-        DateTimeOffset day = entry.Time.ToDateTimeOffset();
+        DateTimeOffset day = time.ToDateTimeOffset();
         long value = Math.Max((day.Year * 1_000_000L) + (day.Month * 10_000) + (day.Day * 100) + 1, _highestAccepted + 1);
-        string more = changed.Length > NamedMembersMax ? $" and {changed.Length - NamedMembersMax} more" : "";
-        return $"the replay of the log up to index {entry.Index} has changed {string.Join(", ", changed.Take(NamedMembersMax))}"
-            + $"{more}, because Apply, a default or the initial state has changed, or is not deterministic. The data is intact. "
-            + "To keep the earlier values, start the previous build. To accept the new ones, start every server with the "
-            + FormattableString.Invariant($"setting {Setting}={value}; for the steps, run raftsim help changed-replay");
+        return ", because Apply, a default or the initial state has changed, or is not deterministic. The data is intact. To "
+            + "keep the earlier values, start the previous build. To accept the new ones, start every server with the setting "
+            + FormattableString.Invariant($"{Setting}={value}; for the steps, run raftsim help changed-replay");
     }
 }

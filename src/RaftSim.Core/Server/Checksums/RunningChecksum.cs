@@ -20,8 +20,8 @@ internal readonly record struct RunningChecksum(LogIndex Since, LogIndex Through
     /// <summary>The checksum of the whole state at <see cref="Since"/>. Only in format 2.</summary>
     public TypedChecksum? StartState { get; init; }
 
-    /// <summary>What release 0.14.0 reads of this checksum.</summary>
-    public RunningChecksum InFirstFormat => OmitsRepeats ? NotStarted(Through) : new(Since, Through, Sum);
+    /// <summary>Returns what release 0.14.0 reads of this checksum.</summary>
+    public RunningChecksum ToFirstFormat() => OmitsRepeats ? NotStarted(Through) : new(Since, Through, Sum);
 
     /// <summary>Returns the checksum of a state whose history is unknown.</summary>
     public static RunningChecksum NotStarted(LogIndex through) => new(LogIndex.Zero, through, 0);

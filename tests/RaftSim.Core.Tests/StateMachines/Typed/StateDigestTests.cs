@@ -117,6 +117,8 @@ public sealed partial class StateDigestTests
     {
         Assert.Equal(["State.Value"], Changed(new Box<decimal>(1.20m), new Box<double>(1.3)));
         Assert.Equal(["State.Value"], Changed(new Box<bool>(true), new Box<bool>(false)));
+        Assert.Equal(["State.Value"], Changed(new Box<double>(1.2), new OmittingZero(1.3)));
+        Assert.Equal(["State.Value"], Changed(new Box<int?>(null), new Box<int?>(0)));
         Assert.Equal(["State.Value"], Changed(new Sparse(null), new Sparse("text")));
         Assert.Equal(["State[]"], Changed<List<string>, string[]>(["a", "b"], ["b", "a"]));
         Assert.Equal(["State"], Changed<List<string>, HashSet<string>>(["a", "a"], ["a"]));
@@ -242,7 +244,7 @@ public sealed partial class StateDigestTests
     [JsonSerializable(typeof(Box<DateTime>)), JsonSerializable(typeof(Box<DateTimeOffset>)), JsonSerializable(typeof(Triple))]
     [JsonSerializable(typeof(Sparse)), JsonSerializable(typeof(OmittingZero)), JsonSerializable(typeof(Named))]
     [JsonSerializable(typeof(Counting)), JsonSerializable(typeof(Chain)), JsonSerializable(typeof(Hidden))]
-    [JsonSerializable(typeof(Converting<Pair>)), JsonSerializable(typeof(Converting<Triple>))]
+    [JsonSerializable(typeof(Converting<Pair>)), JsonSerializable(typeof(Converting<Triple>)), JsonSerializable(typeof(Box<int?>))]
     internal sealed partial class DigestJson : JsonSerializerContext;
 
     private sealed class Overriding(List<string> state) : StateHolder<List<string>>(state, DigestJson.Default)

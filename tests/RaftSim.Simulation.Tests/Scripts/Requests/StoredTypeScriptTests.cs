@@ -171,6 +171,20 @@ public sealed partial class StoredTypeScriptTests : IDisposable
         RequireGrants(18);
     }
 
+    [Fact]
+    public void The_variable_accepts_no_command_that_has_a_renumbered_value()
+    {
+        Form(seed: 1, hasSnapshots: false);
+        Deploy<Role, Reordered>(Follower);
+        Environment.SetEnvironmentVariable(Variable, RequireStop(Follower, "the commands of the log").Split($"{Variable}=")[1]);
+
+        Grants<Role, Reordered> machine = Deploy<Role, Reordered>(Follower);
+        _cluster.Await(() => !World.IsUp(Follower), _patience, "the server does not stop");
+
+        Assert.Equal(0, machine.Calls);
+        RequireRollback(Follower);
+    }
+
     // A leader whose commands are plain numbers records no description, like one of release 0.14.0. The snapshots stay.
     [Fact]
     public void A_term_without_a_description_ends_the_earlier_one()

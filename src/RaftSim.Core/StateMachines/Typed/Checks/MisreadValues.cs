@@ -4,8 +4,8 @@ using System.Text.Json.Serialization.Metadata;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Finds the values in a snapshot that this version would misread. A change of the type is harmless while no value shows it, as
-/// when an enum that ends with Count grows.
+/// Finds the values in a snapshot or command that this version would misread. A change of the type is harmless while no value
+/// shows it, as when an enum that ends with Count grows.
 /// </summary>
 internal sealed class MisreadValues
 {
@@ -18,8 +18,12 @@ internal sealed class MisreadValues
 
     private MisreadValues(TypeComparison types) => _types = types;
 
-    /// <summary>Returns the error for a snapshot; <see langword="null"/> if this version reads all its values as meant.</summary>
-    public static string? FindError(JsonElement snapshot, TypeShape root, TypeComparison? types)
+    /// <summary>Returns the error for some JSON; <see langword="null"/> if this version reads all its values as meant.</summary>
+    /// <param name="json">The JSON.</param>
+    /// <param name="root">This version's type for it.</param>
+    /// <param name="types">How the stored type differs.</param>
+    /// <param name="subject">What the error calls the JSON.</param>
+    public static string? FindError(JsonElement json, TypeShape root, TypeComparison? types, string subject)
     {
         if (types is not { Misreadings.Count: > 0 })
         {
@@ -27,14 +31,14 @@ internal sealed class MisreadValues
         }
 
         MisreadValues found = new(types);
-        found.Examine(snapshot, root);
+        found.Examine(json, root);
         Misreading[] defaults = [.. found._defaults.Where(static one => !one.IsAccepted)];
         return (found._renumbered, defaults) switch
         {
             ([], []) => null,
-            ([], _) => $"{Misreading.ErrorFor("the snapshot", defaults)}. To replace the omitted values with the new default, "
+            ([], _) => $"{Misreading.ErrorFor(subject, defaults)}. To replace the omitted values with the new default, "
                 + Misreading.AdviceToAccept(defaults),
-            _ => Misreading.ErrorFor("the snapshot", [.. found._renumbered, .. defaults]),
+            _ => Misreading.ErrorFor(subject, [.. found._renumbered, .. defaults]),
         };
     }
 

@@ -21,11 +21,12 @@ internal sealed class DigestedMember
     private readonly TypeShape? _shape;
     private readonly string _path;
     private readonly ulong _collections;
-    private readonly ulong _form;
+    private readonly bool _omitsDefault;
     private readonly List<(byte[] Discriminator, Property[] Properties)> _kinds;
     private readonly SortedSet<ulong> _convertedNames = [];
     private uint _tokens;
     private ulong _sum;
+    private ulong _zeros;
 
     private DigestedMember(DigestedMember? parent, TypeShape? shape, string path, ulong collections, bool omitsDefault)
     {
@@ -34,7 +35,7 @@ internal sealed class DigestedMember
         _shape = shape;
         _path = path;
         _collections = collections;
-        _form = Digest.Of(Encoding.UTF8.GetBytes($"{FamilyOf(shape)} {omitsDefault}"), collections);
+        _omitsDefault = omitsDefault;
         _kinds = parent?.FindEnclosing(shape)?._kinds ?? [];
         Kind = shape?.Info.Kind ?? JsonTypeInfoKind.None;
         IsList = shape is not null && StateLayout.IsList(shape);
@@ -68,11 +69,7 @@ internal sealed class DigestedMember
 
     /// <summary>The checksums of all members in the tree.</summary>
     public MemberChecksum[] Checksums =>
-    [
-        .. from one in _all
-           where one._convertedNames.Count < ConvertedNamesMax
-           select new MemberChecksum(one._path, one._convertedNames.Aggregate(one._form, Prng.Hash), one._tokens, one._sum),
-    ];
+        [.. _all.Where(static one => one._convertedNames.Count < ConvertedNamesMax).SelectMany(static one => one.OwnChecksums())];
 
     public static DigestedMember RootOf(TypeShape state) => new(
         null, state, "State", Digest.Of(Encoding.UTF8.GetBytes(state.Info.Options.Encoder?.GetType().Name ?? "")), false);
@@ -93,11 +90,13 @@ internal sealed class DigestedMember
     /// <param name="token">The type of its first token.</param>
     /// <param name="place">A hash of the keys and positions that lead to it.</param>
     /// <param name="value">Its checksum, without the members or items that have their own.</param>
+    /// <param name="isZero">Whether it is 0 or false.</param>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public void Add(JsonTokenType token, ulong place, ulong value)
+    public void Add(JsonTokenType token, ulong place, ulong value, bool isZero)
     {
         _tokens |= 1U << (int)(token == JsonTokenType.True ? JsonTokenType.False : token);
-        _sum = unchecked(_sum + Prng.Hash(place, value));
+        ref ulong sum = ref isZero ? ref _zeros : ref _sum;
+        sum = unchecked(sum + Prng.Hash(place, value));
     }
 
     /// <summary>
@@ -120,6 +119,20 @@ internal sealed class DigestedMember
             when TypeFacts.IsFramework(type) && type != typeof(decimal) => type.Name,
         _ => "",
     };
+
+    // Zeros have a checksum of their own, so that the other numbers stay comparable if only one build omits default values.
+    private MemberChecksum[] OwnChecksums()
+    {
+        string family = FamilyOf(_shape);
+        bool omitsOnlyZeros = family.Length == 0 && Kind == JsonTypeInfoKind.None && _shape?.EnumType is null;
+        return
+        [
+            new(_path, FormOf($"{family} {_omitsDefault && !omitsOnlyZeros}"), _tokens, _sum),
+            new(_path, FormOf($"{family} {_omitsDefault} zeros"), _tokens, _zeros),
+        ];
+
+        ulong FormOf(string text) => _convertedNames.Aggregate(Digest.Of(Encoding.UTF8.GetBytes(text), _collections), Prng.Hash);
+    }
 
     private DigestedMember? FindEnclosing(TypeShape? shape) => _shape == shape ? this : _parent?.FindEnclosing(shape);
 

@@ -5,7 +5,7 @@ namespace RaftSim.Server;
 /// <param name="Members">The checksum of each stored member, which a build with other types can compare, too.</param>
 internal sealed record StateChecksums(ulong Total, IReadOnlyList<MemberChecksum> Members);
 
-/// <summary>The checksum of all values that a state has in one member.</summary>
+/// <summary>The checksum of the values that a state has in one member: either of its zeros, or of all others.</summary>
 /// <param name="Path">The way to the member by its names in JSON, such as <c>State.Accounts[].Balance</c>.</param>
 /// <param name="Form">Identifies what else decides the checksum of a value, such as the kinds of collection on that way.</param>
 /// <param name="Tokens">A bit for each type of JSON token that the values have, except null.</param>
@@ -14,8 +14,10 @@ internal readonly record struct MemberChecksum(string Path, ulong Form, uint Tok
 {
     /// <summary>Returns the paths of the members that two states store in the same way, but with other values.</summary>
     public static IEnumerable<string> FindChanged(IEnumerable<MemberChecksum> before, IEnumerable<MemberChecksum> after) =>
+    (
         from was in before
         join now in after on (was.Path, was.Form) equals (now.Path, now.Form)
         where was.Sum != now.Sum && (was.Tokens == 0 || now.Tokens == 0 || (was.Tokens & now.Tokens) != 0)
-        select was.Path;
+        select was.Path
+    ).Distinct(StringComparer.Ordinal);
 }

@@ -136,7 +136,8 @@ internal sealed class StateDigest : JsonTokenWriter
         }
 
         ReadOnlySpan<byte> plain = token == JsonTokenType.Number ? WithoutTrailingZeros(text) : text;
-        owner.Next?.Add(token, owner.PlaceOfItem, plain.Length == text.Length ? value : HashOf(plain, token));
+        bool isZero = token == JsonTokenType.False || (token == JsonTokenType.Number && plain is [(byte)'0']);
+        owner.Next?.Add(token, owner.PlaceOfItem, plain.Length == text.Length ? value : HashOf(plain, token), isZero);
         owner.EndItem(value);
     }
 
@@ -172,7 +173,7 @@ internal sealed class StateDigest : JsonTokenWriter
         ulong keys = Prng.Hash(closed.Keys, (ulong)token);
         ulong whole = Prng.Hash(keys, closed.Sum);
         bool hasOwnMembers = closed.Kind == ContainerKind.Object || closed.Next is not null;
-        closed.Member?.Add(token, closed.Place, hasOwnMembers ? keys : whole);
+        closed.Member?.Add(token, closed.Place, hasOwnMembers ? keys : whole, isZero: false);
         _current.EndItem(whole);
     }
 
