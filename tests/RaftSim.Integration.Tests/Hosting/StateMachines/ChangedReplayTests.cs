@@ -57,18 +57,17 @@ public sealed partial class ChangedReplayTests : IDisposable
     public async Task A_stored_record_of_format_1_is_compared(string engine)
     {
         await Archives.ExtractStoredAsync($"applied-{engine}.tar.gz", _directory.Path);
+        string path = Path.Combine(_directory.Path, "s1", AppliedFile.FileName);
+        byte[] stored = await File.ReadAllBytesAsync(path);
         _accepted = 2027010901;
         _version = 1;
         await using LocalCluster cluster = await StartAsync(engine, servers: 2);
         Assert.Equal(1.20m, await BalanceAsync(cluster.Servers[0]));
         await cluster.Servers[0].StopAsync().DefaultTimeout();
-        await Archives.ExtractStoredAsync($"applied-{engine}.tar.gz", Path.Combine(_directory.Path, "stored"));
-        File.Copy(PathOfRecord("stored"), PathOfRecord(""), overwrite: true);
+        await File.WriteAllBytesAsync(path, stored);
 
         _rounding = MidpointRounding.AwayFromZero;
         Assert.Equal(_accepted + 1, await ValueInErrorAsync(cluster.Servers[0]));
-
-        string PathOfRecord(string directory) => Path.Combine(_directory.Path, directory, "s1", AppliedFile.FileName);
     }
 
     [Fact]
