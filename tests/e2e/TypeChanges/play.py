@@ -85,9 +85,7 @@ class Cluster:
         for server in SERVERS:
             shutil.rmtree(f"s{server}", ignore_errors=True)
 
-        # Release 0.13.0 forms a cluster without a request.
-        if version[0] == NEWER_HOST:
-            subprocess.run(["dotnet", PROGRAM, "storage", "init", "--data-dir", "s1"], stdout=subprocess.DEVNULL, check=True)
+        subprocess.run(["dotnet", PROGRAM, "storage", "init", "--data-dir", "s1"], stdout=subprocess.DEVNULL, check=True)
         self.deploy(version, *SERVERS)
 
     def start(self, version, server):
