@@ -165,7 +165,7 @@ public sealed partial class StoredTypeTests
         {
             string? warning = null;
             TypeComparison? types = TypeComparison.Of(description, shape, mayEdit: true, problem => warning = problem);
-            MisreadValues.FindError(JsonElement.Parse(Snapshot), shape, types);
+            MisreadValues.FindError(JsonElement.Parse(Snapshot), shape, types, "the snapshot");
             return warning;
         });
     }
