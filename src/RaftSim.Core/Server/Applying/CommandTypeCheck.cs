@@ -18,7 +18,7 @@ namespace RaftSim.Server;
 internal sealed class CommandTypeCheck(ThisServer self, ClusterState state)
 {
     private RecordedTypes? _compared;
-    private TypeComparison? _types;
+    private Func<ReadOnlyMemory<byte>, LogIndex, string?>? _findErrorIn;
 
     /// <summary>What this server would misread in commands of the recorded type; <see langword="null"/> if nothing.</summary>
     public string? Error { get; private set; }
@@ -29,9 +29,12 @@ internal sealed class CommandTypeCheck(ThisServer self, ClusterState state)
         if (!ReferenceEquals(_compared, state.CommandTypes) && self.Machine is SimpleStateMachine machine)
         {
             _compared = state.CommandTypes;
-            _types =
+            TypeComparison? types =
                 TypeComparison.Of(_compared?.Description ?? "", machine.Contract?.Command, mayEdit: false, machine.OnTypeProblem);
-            Error = _types?.Misreadings.FindAll(static one => !one.IsAccepted) is [_, ..] misreadings
+            _findErrorIn = types is { Misreadings.Count: > 0 }
+                ? (command, index) => FindMisreadValue(command, index, machine.Contract!.Command!, types)
+                : null;
+            Error = types?.Misreadings.FindAll(static one => !one.IsAccepted) is [_, ..] misreadings
                 ? $"{Misreading.ErrorFor("the commands of the log", misreadings)}. If no command in the log has such a value, "
                     + $"and no other version will send one, {Misreading.AdviceToAccept(misreadings)}"
                 : null;
@@ -42,25 +45,8 @@ internal sealed class CommandTypeCheck(ThisServer self, ClusterState state)
     /// Returns why a committed command must not be applied. The operator's variable accepts a renumbered enum only as long as no
     /// command has such a value.
     /// </summary>
-    public string? FindError(ReadOnlyMemory<byte> command, LogIndex index)
-    {
-        if (Error is not null || _types is not { Misreadings.Count: > 0 } || command.IsEmpty)
-        {
-            return Error;
-        }
-
-        try
-        {
-            TypeShape type = ((SimpleStateMachine)self.Machine!).Contract!.Command!;
-            using JsonDocument json = JsonWalker.Parse(command, type);
-            return MisreadValues.FindError(json.RootElement, type, _types, $"the command at index {index}");
-        }
-        catch (JsonException)
-        {
-            // Applying it reports that.
-            return null;
-        }
-    }
+    public string? FindError(ReadOnlyMemory<byte> command, LogIndex index) =>
+        Error ?? (command.IsEmpty ? null : _findErrorIn?.Invoke(command, index));
 
     /// <summary>Whether a follower knows that the leader will read a request as this server does.</summary>
     /// <param name="request">The request.</param>
@@ -70,4 +56,18 @@ internal sealed class CommandTypeCheck(ThisServer self, ClusterState state)
         request is not ProposeRequest || self.DescribedCommands is null
         || (Error is null && !isReplaying && state.Autopilot is not null
             && self.Raft.Configuration.TryFind(self.Id, out ConfiguredServer own) && own.AddedAt <= submitted);
+
+    private static string? FindMisreadValue(ReadOnlyMemory<byte> command, LogIndex index, TypeShape type, TypeComparison types)
+    {
+        try
+        {
+            using JsonDocument json = JsonWalker.Parse(command, type);
+            return MisreadValues.FindError(json.RootElement, type, types, $"the command at index {index}");
+        }
+        catch (JsonException)
+        {
+            // Applying it reports that.
+            return null;
+        }
+    }
 }

@@ -244,7 +244,8 @@ public sealed partial class StateDigestTests
     [JsonSerializable(typeof(Box<DateTime>)), JsonSerializable(typeof(Box<DateTimeOffset>)), JsonSerializable(typeof(Triple))]
     [JsonSerializable(typeof(Sparse)), JsonSerializable(typeof(OmittingZero)), JsonSerializable(typeof(Named))]
     [JsonSerializable(typeof(Counting)), JsonSerializable(typeof(Chain)), JsonSerializable(typeof(Hidden))]
-    [JsonSerializable(typeof(Converting<Pair>)), JsonSerializable(typeof(Converting<Triple>)), JsonSerializable(typeof(Box<int?>))]
+    [JsonSerializable(typeof(Converting<Pair>)), JsonSerializable(typeof(Converting<Triple>))]
+    [JsonSerializable(typeof(Box<int?>))]
     internal sealed partial class DigestJson : JsonSerializerContext;
 
     private sealed class Overriding(List<string> state) : StateHolder<List<string>>(state, DigestJson.Default)
