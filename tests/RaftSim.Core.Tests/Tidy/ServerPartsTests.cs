@@ -30,9 +30,9 @@ public sealed class ServerPartsTests
     [Fact]
     public void The_architecture_names_the_job_of_every_directory() => Assert.Equal(
         SourceTree.Files("src/RaftSim.Core/Server").Select(static file => file.Split('/'))
-            .Where(static parts => parts.Length > 4).Select(static parts => parts[3]).Distinct().Order(StringComparer.Ordinal),
+            .Select(static parts => $"{parts[3]}/{parts[4]}").Distinct().Order(StringComparer.Ordinal),
         SourceTree.Lines("docs/internals/ARCHITECTURE.md")
-            .SkipWhile(static line => line != "| directory in `Core/Server` | owns |")
+            .SkipWhile(static line => line != "| directory in `Core/Server` | has |")
             .Skip(2).TakeWhile(static line => line.Length > 0).Select(static row => row.Split('`')[1])
             .Order(StringComparer.Ordinal));
 

@@ -85,7 +85,7 @@ public sealed class SourceRuleTests
     [InlineData("src/RaftSim.Core/Raft/A.cs", "namespace RaftSim.Raft;", false)]
     [InlineData("src/RaftSim.Core/Common/Time/A.cs", "namespace RaftSim;", false)]
     [InlineData("src/RaftSim.Core/Common/A.cs", "namespace RaftSim.Common;", true)]
-    [InlineData("src/RaftSim.Core/Server/Local/A.cs", "namespace RaftSim.Server;", false)]
+    [InlineData("src/RaftSim.Core/Server/Node/Local/A.cs", "namespace RaftSim.Server;", false)]
     [InlineData("src/RaftSim.Http/Bodies/A.cs", "namespace RaftSim.Http.Bodies;", false)]
     [InlineData("src/RaftSim.Core/Raft/A.cs", "namespace RaftSim.Core.Raft;", true)]
     [InlineData("src/RaftSim.Core/Raft/A.cs", "namespace RaftSim;", true)]
