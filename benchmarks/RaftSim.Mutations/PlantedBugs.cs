@@ -36,7 +36,7 @@ internal static class PlantedBugs
                 File.WriteAllText(path, file.ToString());
             }
 
-            Tool.Run(copy.FullName, "git", "apply", patch);
+            Tool.Run(copy.FullName, "git", "apply", "--unidiff-zero", patch);
             return new Bug(name, "", [.. touched.SelectMany(file => EditsOf(
                 name, file.GetRoot(), ParseCompilationUnit(File.ReadAllText(Path.Combine(copy.FullName, file.FilePath)))))]);
         }

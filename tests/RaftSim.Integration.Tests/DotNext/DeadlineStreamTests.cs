@@ -1,8 +1,9 @@
+using Microsoft.AspNetCore.Connections;
 using RaftSim.DotNext;
 
 namespace RaftSim.Integration.Tests.DotNext;
 
-/// <summary>Tests the timeout of a client's request.</summary>
+/// <summary>Tests the timeout of a client's request, and the end of a connection.</summary>
 public sealed class DeadlineStreamTests
 {
     [Fact]
@@ -17,6 +18,16 @@ public sealed class DeadlineStreamTests
         // Its size gives this request two minutes.
         await client.WriteAsync(new byte[16 << 20]);
         Assert.False(client.Expired.IsCancellationRequested);
+    }
+
+    // DotNext would store the part of an entry that has arrived.
+    [Fact]
+    public async Task The_end_of_a_connection_is_an_error()
+    {
+        await using DeadlineStream server = new(new MemoryStream([7]), new(TimeSpan.FromHours(1)), isClient: false);
+        Assert.Equal(1, await server.ReadAsync(new byte[2]));
+
+        await Assert.ThrowsAsync<ConnectionResetException>(() => server.ReadAsync(new byte[1]).AsTask());
     }
 
     private sealed class RespondingStream : Runtime.AsyncByteStream

@@ -124,7 +124,7 @@ public sealed class WriteAheadLogCrashTests
     }
 
     // After a failed sync, the log reports nothing as durable. If only the process restarts, the lost pages are
-    // still in the cache, and the log makes them durable before it builds on them (fsyncgate, M07).
+    // still in the cache, and the log makes them durable before it builds on them (fsyncgate).
     [Fact]
     public void Failed_operations_are_final_and_a_restart_trusts_no_lost_page()
     {
