@@ -36,7 +36,7 @@ internal readonly record struct RunningChecksum(LogIndex Since, LogIndex Through
             : null;
 }
 
-/// <summary>The checksum of a typed state, from a <see cref="StateDigest"/>.</summary>
+/// <summary>The checksum of a typed state, from a <see cref="StateChecksumWriter"/>.</summary>
 /// <param name="Checksum">The checksum.</param>
 /// <param name="Format">Identifies how it was computed.</param>
 internal readonly record struct TypedChecksum(ulong Checksum, ulong Format);

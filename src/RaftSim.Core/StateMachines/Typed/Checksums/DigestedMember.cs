@@ -8,9 +8,9 @@ using System.Text.Json.Serialization.Metadata;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Collects the <see cref="MemberChecksum"/> of one member, or of the items of one collection, during a
-/// <see cref="StateDigest"/>. These objects form a tree, which grows as the digest meets the values. All levels of a recursive
-/// type share their members, so those are comparable only while the type holds itself through the same members.
+/// Collects the <see cref="MemberChecksum"/> of one member, or of the items of one collection, for a
+/// <see cref="StateChecksumWriter"/>. These objects form a tree, which grows as the writer meets the values. All levels of a
+/// recursive type share their members, so those are comparable only while the type holds itself through the same members.
 /// </summary>
 internal sealed class DigestedMember
 {

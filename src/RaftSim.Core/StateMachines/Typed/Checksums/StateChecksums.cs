@@ -1,6 +1,6 @@
 namespace RaftSim.Server;
 
-/// <summary>The checksums of a typed state, from a <see cref="StateDigest"/>.</summary>
+/// <summary>The checksums of a typed state, from a <see cref="StateChecksumWriter"/>.</summary>
 /// <param name="Total">The checksum of the whole state. Only one of the same <see cref="StateLayout"/> is comparable.</param>
 /// <param name="Members">The checksum of each stored member, which a build with other types can compare, too.</param>
 internal sealed record StateChecksums(ulong Total, IReadOnlyList<MemberChecksum> Members);

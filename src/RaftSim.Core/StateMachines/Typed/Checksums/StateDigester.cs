@@ -34,7 +34,7 @@ internal sealed class StateDigester(TypeShape shape, ulong schemaHash)
     /// may have got their values from initializers.
     /// </summary>
     public IEnumerable<string> FindChanged(ReadOnlySpan<byte> json) => MemberChecksum.FindChanged(
-        StateDigest.Of(json, shape).Members.Where(static saved => saved.Tokens != 0), GetChecksums(long.MaxValue)!.Members);
+        StateChecksumWriter.Of(json, shape).Members.Where(static saved => saved.Tokens != 0), GetChecksums(long.MaxValue)!.Members);
 
     /// <summary>Compares the state with the snapshot that has just replaced it.</summary>
     public void RecordLoad(ReadOnlySpan<byte> snapshot)

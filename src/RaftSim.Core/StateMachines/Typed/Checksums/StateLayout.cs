@@ -3,7 +3,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace RaftSim.Server;
 
-/// <summary>What a <see cref="StateDigest"/> needs to know of a state's types beyond their JSON schema.</summary>
+/// <summary>What a <see cref="StateChecksumWriter"/> needs to know of a state's types beyond their JSON schema.</summary>
 internal static class StateLayout
 {
     /// <summary>Returns a hash of which members are stored, and which collections have an order.</summary>

@@ -13,14 +13,14 @@ namespace RaftSim.Server;
 /// <remarks>
 /// A large state is digested only at a start and at a stop, which tiered compilation would spend in unoptimized code.
 /// </remarks>
-internal sealed class StateDigest : JsonTokenWriter
+internal sealed class StateChecksumWriter : JsonTokenWriter
 {
     private const int DepthMax = 1_000;
 
     private readonly DigestedMember _root;
     private Container _current;
 
-    public StateDigest(TypeShape state)
+    public StateChecksumWriter(TypeShape state)
         : base(Math.Max(DepthMax, state.Info.Options.MaxDepth))
     {
         _root = DigestedMember.RootOf(state);
@@ -39,7 +39,7 @@ internal sealed class StateDigest : JsonTokenWriter
     /// <summary>Returns the checksums of a saved state.</summary>
     public static StateChecksums Of(ReadOnlySpan<byte> json, TypeShape state)
     {
-        StateDigest digest = new(state);
+        StateChecksumWriter digest = new(state);
         digest.AddDocument(json);
         return new(digest._current.Sum, digest._root.Checksums);
     }

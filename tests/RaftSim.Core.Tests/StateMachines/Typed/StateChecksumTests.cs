@@ -9,7 +9,7 @@ using RaftSim.Server;
 namespace RaftSim.Core.Tests.Server;
 
 /// <summary>Tests which typed states have equal checksums, and which members two builds can compare.</summary>
-public sealed partial class StateDigestTests
+public sealed partial class StateChecksumTests
 {
     internal enum Role
     {
