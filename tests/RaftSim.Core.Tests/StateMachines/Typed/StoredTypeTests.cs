@@ -12,9 +12,9 @@ public sealed partial class StoredTypeTests
 
     // The stored format of Shelf.
     private const string Format1 = """
-        {"format":1,"types":[{"members":{"Items":{"type":1},"Rights":{"type":2},"Note":{"omitted":null}}},{"items":3},
-        {"values":{"None":0,"Read":1,"Write":2},"flags":true},{"members":{},"kinds":{"grant":4}},{"members":{"Role":{"type":5}}},
-        {"values":{"Reader":0,"Admin":1}}]}
+        {"format":1,"types":[{"members":{"Items":{"type":1},"Rights":{"type":2},"Note":{"omitted":null}},"computed":["Count"]},
+        {"items":3},{"values":{"None":0,"Read":1,"Write":2},"flags":true},{"members":{},"kinds":{"grant":4}},
+        {"members":{"Role":{"type":5}}},{"values":{"Reader":0,"Admin":1}}]}
         """;
 
     [Fact]
@@ -110,6 +110,21 @@ public sealed partial class StoredTypeTests
         RequireSafe(new Old.User(1, "a"), new New.Phoned(1, "a", null));
         Assert.Equal(new(1, null), Load(new New.Phoned(1, null, "7"), new Old.User(0, null)));
         Assert.Equal(new(1, null), Load(new Old.User(1, null), new New.User(0, null)));
+    }
+
+    [Fact]
+    public void A_computed_member_is_removed_while_a_stored_one_is_added()
+    {
+        Assert.Equal(new(2, 0), Load(new Old.Line(2), new New.Line(0, 0)));
+        Assert.Equal(new(2), Load(new New.Line(2, 5), new Old.Line(0)));
+    }
+
+    [Fact]
+    public void A_member_that_one_of_two_merged_classes_has_stored_has_data()
+    {
+        New.Line line = new(0, 0);
+
+        Assert.Matches("has data in Line.Total", ErrorOf(new Old.Cart(new(2), new(2, 7)), new New.Cart(line, line)));
     }
 
     [Fact]
@@ -244,6 +259,15 @@ public sealed partial class StoredTypeTests
         public sealed record Quota([property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] int Limit = 0);
 
         public sealed record User(int Id, string? Mail);
+
+        public sealed record Line(int Count)
+        {
+            public int Total => Count * 3;
+        }
+
+        public sealed record PricedLine(int Count, int Total);
+
+        public sealed record Cart(Line First, PricedLine Second);
     }
 
     private static class New
@@ -289,9 +313,16 @@ public sealed partial class StoredTypeTests
         }
 
         public sealed record Phoned(int Id, string? Mail, string? Phone);
+
+        public sealed record Line(int Count, int Discount);
+
+        public sealed record Cart(Line First, Line Second);
     }
 
-    private sealed record Shelf(Old.Item[] Items, Old.Rights Rights, string? Note);
+    private sealed record Shelf(Old.Item[] Items, Old.Rights Rights, string? Note)
+    {
+        public int Count => Items.Length;
+    }
 
     private sealed class NumberConverter<T> : JsonConverter<T>
         where T : struct, Enum
@@ -337,6 +368,8 @@ public sealed partial class StoredTypeTests
     [JsonSerializable(typeof(New.OmittingName))]
     [JsonSerializable(typeof(Old.Quota), TypeInfoPropertyName = "OldQuota"), JsonSerializable(typeof(New.Quota))]
     [JsonSerializable(typeof(Old.User), TypeInfoPropertyName = "OldUser"), JsonSerializable(typeof(New.User))]
+    [JsonSerializable(typeof(Old.Line), TypeInfoPropertyName = "OldLine"), JsonSerializable(typeof(New.Line))]
+    [JsonSerializable(typeof(Old.Cart), TypeInfoPropertyName = "OldCart"), JsonSerializable(typeof(New.Cart))]
     [JsonSerializable(typeof(Dictionary<Old.Role, int>), TypeInfoPropertyName = "OldByRole")]
     [JsonSerializable(typeof(Dictionary<New.Role, int>))]
     [JsonSerializable(typeof(Dictionary<Old.Coded, int>), TypeInfoPropertyName = "OldByCoded")]

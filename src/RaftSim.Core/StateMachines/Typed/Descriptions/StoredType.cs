@@ -8,6 +8,9 @@ internal sealed class StoredType
     /// <summary>The loaded members of an object; <see langword="null"/> for any other type.</summary>
     public Member[]? Members { get; private set; }
 
+    /// <summary>The names of an object's members that are written, but not loaded.</summary>
+    public string[] Computed { get; private set; } = [];
+
     /// <summary>The derived types, by their discriminators.</summary>
     public (string Name, StoredType Type)[] Kinds { get; private set; } = [];
 
@@ -63,6 +66,7 @@ internal sealed class StoredType
         foreach ((StoredType type, JsonElement json) in types.Zip(described))
         {
             type.Members = Find(json, "members") is { } members ? [.. members.EnumerateObject().Select(MemberOf)] : null;
+            type.Computed = Find(json, "computed") is { } names ? [.. names.EnumerateArray().Select(NameOf)] : [];
             type.Kinds = [.. PropertiesOf(json, "kinds").Select(kind => (kind.Name, At(kind.Value.GetInt32())))];
             type.Items = TypeIn(json, "items");
             type.Keys = TypeIn(json, "keys");
@@ -73,6 +77,8 @@ internal sealed class StoredType
         return At(0);
 
         Member MemberOf(JsonProperty member) => new(member.Name, TypeIn(member.Value, "type"), Find(member.Value, "omitted"));
+
+        static string NameOf(JsonElement name) => name.GetString() ?? throw new FormatException("a name is null");
 
         StoredType? TypeIn(JsonElement json, string name) => Find(json, name) is { } position ? At(position.GetInt32()) : null;
 

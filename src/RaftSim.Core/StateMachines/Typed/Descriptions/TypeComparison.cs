@@ -14,6 +14,7 @@ internal sealed class TypeComparison
     private readonly Lookup<(StoredType Stored, TypeShape Own), bool> _found = new();
     private readonly Lookup<(TypeShape Owner, string Member), bool> _new = new();
     private readonly Lookup<(TypeShape Owner, string Member), (JsonElement Value, Misreading? Misreading)> _omitted = new();
+    private readonly Lookup<(TypeShape Owner, string Name), bool> _wasComputed = new();
     private readonly Lookup<TypeShape, RenumberedValue[]> _renumbered = new();
     private readonly bool _mayEdit;
 
@@ -48,6 +49,9 @@ internal sealed class TypeComparison
     /// <summary>Whether the stored type lacks a member.</summary>
     public bool IsNew(TypeShape owner, MemberShape member) => _new.Contains((owner, member.Json!.Name));
 
+    /// <summary>Whether the stored type has only computed a property of an object, which therefore has no data.</summary>
+    public bool WasComputed(TypeShape owner, string name) => _wasComputed.TryFind((owner, name), out bool was) && was;
+
     /// <summary>Returns the value that a missing member had, and how it is misread; <see langword="null"/> if unknown.</summary>
     public (JsonElement Value, Misreading? Misreading)? FindOmitted(TypeShape owner, MemberShape member) =>
         _omitted.TryFind((owner, member.Json!.Name), out (JsonElement, Misreading?) omitted) ? omitted : null;
@@ -73,6 +77,10 @@ internal sealed class TypeComparison
         else if (own.Info.Kind == JsonTypeInfoKind.Object && stored.Members is { } members)
         {
             Array.ForEach(own.LoadedMembers, member => Compare(members, own, member));
+
+            // One class may have replaced two. A member then has data if either has stored it.
+            Array.ForEach(stored.Computed, name => _wasComputed.Add((own, name), true));
+            Array.ForEach(members, member => _wasComputed[(own, member.Name)] = false);
             foreach ((string name, TypeShape derived) in own.Kinds)
             {
                 Add(Array.Find(stored.Kinds, kind => string.Equals(kind.Name, name, StringComparison.Ordinal)).Type, derived);

@@ -5,7 +5,7 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Describes the type of a state or command with what its JSON does not show: the names behind the numbers of an enum, and the
-/// members that may be omitted. <see cref="StoredType"/> reads it, and docs/internals/STORAGE.md has the format.
+/// members that are computed or may be omitted. <see cref="StoredType"/> reads it, and docs/internals/STORAGE.md has the format.
 /// </summary>
 internal sealed class TypeDescription
 {
@@ -50,6 +50,16 @@ internal sealed class TypeDescription
         return all;
     }
 
+    private static JsonArray? ComputedMembersOf(TypeShape shape)
+    {
+        JsonNode?[] names =
+        [
+            .. shape.Members.Where(member => member.Json is not null && shape.IsSkipped(member))
+                .Select(static member => JsonValue.Create(member.Json!.Name)),
+        ];
+        return names.Length > 0 ? new(names) : null;
+    }
+
     // A combination such as All may grow with its enum, and its bits are described anyway.
     private static bool IsCombination(Type flags, object value) =>
         Enum.Format(flags, value, "X").Trim('0') is not ("" or "1" or "2" or "4" or "8");
@@ -66,6 +76,7 @@ internal sealed class TypeDescription
             return ObjectOf(
             [
                 ("members", ObjectOf(shape.LoadedMembers.Select(one => (one.Json!.Name, (JsonNode?)Describe(one, shape))))),
+                ("computed", ComputedMembersOf(shape)),
                 ("kinds", shape.Kinds.Any() ? ObjectOf(shape.Kinds.Select(kind => (kind.Name, PositionOf(kind.Shape)))) : null),
             ]);
         }

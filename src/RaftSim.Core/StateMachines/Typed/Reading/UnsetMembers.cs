@@ -34,7 +34,7 @@ internal static class UnsetMembers
                 return false;
             }
 
-            return IsSkipped(member, shape) || defaults.IsUnset(property.Value);
+            return shape.IsSkipped(member) || defaults.IsUnset(property.Value);
         });
         return editor.HasEdits ? ShortenedCommand.Split(command.Span, editor) : null;
     }
@@ -91,9 +91,5 @@ internal static class UnsetMembers
     private static bool MayHaveUnset(TypeShape shape) => shape.Members.Any(member => MayBeUnset(member, shape));
 
     private static bool MayBeUnset(MemberShape member, TypeShape owner) =>
-        member.Json is not null && (IsSkipped(member, owner) || owner.DefaultsOf(member).Unset is not null);
-
-    // The serializer also reads members that have no role here: those of .NET's own types, and those that it populates.
-    private static bool IsSkipped(MemberShape member, TypeShape owner) =>
-        !member.IsLoaded && !owner.IsOpaque && !owner.IsPopulatedBySerializer(member);
+        member.Json is not null && (owner.IsSkipped(member) || owner.DefaultsOf(member).Unset is not null);
 }

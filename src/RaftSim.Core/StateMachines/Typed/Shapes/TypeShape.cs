@@ -144,6 +144,12 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
         return handling == JsonObjectCreationHandling.Populate;
     }
 
+    /// <summary>Whether reading skips a written member, as it does a computed one.</summary>
+    /// <remarks>
+    /// The serializer also reads members that have no role here: those of .NET's own types, and those that it populates.
+    /// </remarks>
+    public bool IsSkipped(MemberShape member) => !member.IsLoaded && !IsOpaque && !IsPopulatedBySerializer(member);
+
     public TypeShape? ShapeOf(MemberShape member) => shapes.Find(member.Type);
 
     /// <summary>Like <see cref="ShapeOf"/>, but with the member's own converter, such as that for enum names.</summary>
