@@ -68,14 +68,21 @@ public readonly record struct AppliedEntry(LogIndex Index, Term Term, WallTime T
     /// <summary>The command as its client has sent it.</summary>
     internal ReadOnlyMemory<byte> SentCommand => Shortened?.Join(out _) ?? Payload;
 
+    /// <summary>The <see cref="TypeDescription"/> that the log has for the command; <see langword="null"/> for none.</summary>
+    internal string? CommandTypes { get; init; }
+
     /// <summary>The calls of the state machine that the cluster skips; <see langword="null"/> for none.</summary>
     internal Skip[]? Skips { get; init; }
 
     /// <summary>Collects the events that the state machine publishes; <see langword="null"/> outside of a server.</summary>
     internal EventCollector? Collector { get; init; }
 
-    /// <inheritdoc cref="ShortenedCommand.RestoreFor"/>
-    internal ReadOnlyMemory<byte> CommandFor(IStateMachine machine) => Shortened?.RestoreFor(machine) ?? Payload;
+    /// <summary>Returns the command as a state machine reads it: with the unset and omitted members that it needs.</summary>
+    internal ReadOnlyMemory<byte> CommandFor(IStateMachine machine)
+    {
+        ReadOnlyMemory<byte> command = Shortened?.RestoreFor(machine) ?? Payload;
+        return CommandTypes is { } types && machine is SimpleStateMachine typed ? typed.AddOmitted(command, types) : command;
+    }
 
     /// <summary>
     /// Publishes an event to the watches on this server, from <c>Apply</c> or <c>Wake</c> of a state machine. Like a result, it

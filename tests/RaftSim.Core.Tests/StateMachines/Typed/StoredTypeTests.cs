@@ -112,6 +112,28 @@ public sealed partial class StoredTypeTests
         Assert.Equal(new(1, null), Load(new Old.User(1, null), new New.User(0, null)));
     }
 
+    [Theory]
+    [InlineData("""{"Next":{"Amount":0,"Note":null}}""", 0)]
+    [InlineData("""{"Amount":3,"Note":null,"Next":{}}""", 3)]
+    public void A_logged_command_gets_the_omitted_values_that_are_now_required(string command, int amount)
+    {
+        StateHolder<Old.Deposit> writer = Holder(new Old.Deposit(0));
+        AppliedEntry entry = writer.Log(command) with { CommandTypes = writer.Contract.Command!.Description.Text };
+
+        Assert.Equal(new(amount, Next: new(0)), Holder(new New.Deposit(1)).ApplyEntry(entry));
+        Assert.Empty(MisreadCommands(writer.Value, new New.Deposit(1)));
+    }
+
+    [Fact]
+    public void A_logged_command_gets_no_value_for_a_new_required_member()
+    {
+        StateHolder<Old.Deposit> writer = Holder(new Old.Deposit(0));
+        AppliedEntry entry = writer.Log("{}") with { CommandTypes = writer.Contract.Command!.Description.Text };
+        StateMachineRunner runner = new(new SessionMachine(Holder(new New.Charged(0, 0))));
+
+        Assert.Matches(": 'Fee'; another version", Assert.Throws<InvariantException>(() => runner.Apply(entry)).Message);
+    }
+
     [Fact]
     public void A_computed_member_is_removed_while_a_stored_one_is_added()
     {
@@ -268,6 +290,10 @@ public sealed partial class StoredTypeTests
         public sealed record PricedLine(int Count, int Total);
 
         public sealed record Cart(Line First, PricedLine Second);
+
+        public sealed record Deposit(
+            [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] int Amount,
+            string? Note = null, Deposit? Next = null);
     }
 
     private static class New
@@ -317,6 +343,10 @@ public sealed partial class StoredTypeTests
         public sealed record Line(int Count, int Discount);
 
         public sealed record Cart(Line First, Line Second);
+
+        public sealed record Deposit(int Amount, string? Note = null, Deposit? Next = null);
+
+        public sealed record Charged(int Amount, int Fee);
     }
 
     private sealed record Shelf(Old.Item[] Items, Old.Rights Rights, string? Note)
@@ -370,6 +400,8 @@ public sealed partial class StoredTypeTests
     [JsonSerializable(typeof(Old.User), TypeInfoPropertyName = "OldUser"), JsonSerializable(typeof(New.User))]
     [JsonSerializable(typeof(Old.Line), TypeInfoPropertyName = "OldLine"), JsonSerializable(typeof(New.Line))]
     [JsonSerializable(typeof(Old.Cart), TypeInfoPropertyName = "OldCart"), JsonSerializable(typeof(New.Cart))]
+    [JsonSerializable(typeof(Old.Deposit), TypeInfoPropertyName = "OldDeposit"), JsonSerializable(typeof(New.Deposit))]
+    [JsonSerializable(typeof(New.Charged))]
     [JsonSerializable(typeof(Dictionary<Old.Role, int>), TypeInfoPropertyName = "OldByRole")]
     [JsonSerializable(typeof(Dictionary<New.Role, int>))]
     [JsonSerializable(typeof(Dictionary<Old.Coded, int>), TypeInfoPropertyName = "OldByCoded")]

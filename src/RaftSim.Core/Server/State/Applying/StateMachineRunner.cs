@@ -253,7 +253,7 @@ internal sealed class StateMachineRunner(SessionMachine machine, Func<Exception,
         new(op.Kind, 0, $"the state machine failed: {cause.Message}");
 
     private static string ProblemOf(in AppliedEntry entry, Exception cause) =>
-        $"the state machine failed at index {entry.Index}: {cause.Message}";
+        $"the state machine failed at index {entry.Index}: {cause.Message.TrimEnd('.')}";
 
     // A lack of memory is no property of the command, and a command that this build cannot read was accepted by another one.
     private bool MayFailAlone(in AppliedEntry entry, Exception cause) =>

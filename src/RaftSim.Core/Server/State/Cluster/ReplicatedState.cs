@@ -206,6 +206,7 @@ internal sealed class ReplicatedState
             RestoreIndexOffset = Cluster.RestoreIndexOffset,
             RequiresVersion = command.RequiredVersion != 0,
             Shortened = ShortenedCommand.Of(payload, command.RemovedParts),
+            CommandTypes = Cluster.CommandTypes?.Description,
         };
 
     private ChecksumRestart RestartBy(InitializeAutopilotCommand applied, LogIndex index) => applied.CommonVersion switch

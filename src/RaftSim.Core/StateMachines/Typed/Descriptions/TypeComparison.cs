@@ -35,6 +35,9 @@ internal sealed class TypeComparison
     /// <summary>What this version would misread, if the data has it.</summary>
     public List<Misreading> Misreadings { get; } = [];
 
+    /// <summary>Whether a command of this version must have a member that the stored type may omit.</summary>
+    public bool RequiresOmittedMember { get; private set; }
+
     /// <summary>Compares two versions of a program. Returns <see langword="null"/> if there is nothing to compare.</summary>
     /// <param name="description">The <see cref="TypeDescription"/> of the data; empty if it has none.</param>
     /// <param name="own">This version's type.</param>
@@ -108,6 +111,7 @@ internal sealed class TypeComparison
             return;
         }
 
+        RequiresOmittedMember |= RequestValidator.IsRequired(member.Json);
         if (OmittedValues.ReadBy(owner, member, _mayEdit) is { } read
             && !OmittedValues.AreSame(omitted, read, owner.ConvertedShapeOf(member)))
         {

@@ -12,11 +12,20 @@ internal sealed class JsonEditor(ReadOnlyMemory<byte> json)
 
     public bool HasEdits => _edits.Count > 0;
 
-    /// <summary>Appends properties to an object, once. Their text begins with a comma.</summary>
-    public void Append(JsonElement owner, byte[] properties)
+    /// <summary>Appends members with the JSON of their values to an object, once.</summary>
+    public void Append(JsonElement owner, List<(MemberShape Member, byte[] Value)> members)
     {
-        int closingBrace = EndOf(owner) - 1;
-        _edits.Add(new(closingBrace, closingBrace, owner.GetPropertyCount() == 0 ? properties[1..] : properties));
+        byte[] text = [];
+        foreach ((MemberShape member, byte[] value) in members)
+        {
+            text = [.. text, .. ",\""u8, .. JsonEncodedText.Encode(member.Json!.Name).EncodedUtf8Bytes, .. "\":"u8, .. value];
+        }
+
+        if (text.Length > 0)
+        {
+            int closingBrace = EndOf(owner) - 1;
+            _edits.Add(new(closingBrace, closingBrace, owner.GetPropertyCount() == 0 ? text[1..] : text));
+        }
     }
 
     public void Replace(JsonElement value, byte[] replacement) =>

@@ -126,6 +126,10 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
         return info.Options.PropertyNameCaseInsensitive ? FindIgnoringCase(property.Name) : null;
     }
 
+    /// <summary>Whether some JSON is an object that lacks a member.</summary>
+    public bool IsMissing(MemberShape member, JsonElement json) => json.ValueKind == JsonValueKind.Object
+        && !json.EnumerateObject().Any(property => ReferenceEquals(MemberOf(property), member));
+
     /// <summary>Whether a property in JSON is expected, if only by an ignored or set-only member, or as extension data.</summary>
     public bool Accepts(string name) => Declares(name) || HasExtensionData;
 
