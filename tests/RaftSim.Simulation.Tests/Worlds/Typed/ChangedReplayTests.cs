@@ -57,12 +57,36 @@ public sealed partial class ChangedReplayTests
         world.RunFor(Duration.Seconds(2));
         SimRequest watch = world.Request(follower, new WatchRequest(LogIndex.Zero));
         SimRequest query = world.Request(follower, new QueryRequest(_deposit, Stale: true));
+        SimRequest save = world.Request(follower, new SaveSnapshotRequest(Stale: true));
 
-        Assert.True(world.RunUntil(() => watch.IsOver && query.IsOver, Duration.Seconds(30)));
+        Assert.True(world.RunUntil(() => watch.IsOver && query.IsOver && save.IsOver, Duration.Seconds(30)));
         Assert.Equal(allButOne, world.Parts.At(follower).Apply!.LastApplied);
         Assert.Empty(Assert.IsType<WatchReply>(watch.Reply).Batches);
         Assert.IsType<ErrorReply>(query.Reply);
+        Assert.Matches("no state to save yet: .* save-from-copy", Assert.IsType<ErrorReply>(save.Reply).Text);
         Assert.DoesNotContain(world.ServerEvents, static one => one.Event.Kind == ServerEventKind.Snapshot);
+    }
+
+    [Fact]
+    public void A_server_without_a_leader_saves_its_snapshot_while_the_check_is_pending()
+    {
+        SimWorld world = new(seed: 1, 3, Upgrade with { BuiltInCheckers = static _ => [] });
+        int follower = Deposit(world);
+        SimServer server = world.Parts.At(follower);
+        server.Options = server.Options with { SnapshotEntries = Commands };
+        world.Kill(follower);
+        world.Restart(follower);
+        world.RunFor(Duration.Seconds(2));
+        world.Propose(world.AwaitLeader(), _deposit);
+        world.RunFor(Duration.Seconds(1));
+        Array.ForEach([(follower + 1) % 3, (follower + 2) % 3], world.Kill);
+        world.UpgradeStateMachine(follower);
+        world.RunFor(Duration.Seconds(2));
+
+        SimRequest save = world.Request(follower, new SaveSnapshotRequest(Stale: true));
+
+        Assert.True(world.RunUntil(() => save.IsOver, Duration.Seconds(30)));
+        Assert.True(Assert.IsType<SavedPartReply>(save.Reply).Last.Index < server.AppliedState!.Index);
     }
 
     // Returns a follower that has applied the commands.

@@ -21,6 +21,10 @@ internal sealed class SnapshotExports(
     /// <summary>When the next idle export expires.</summary>
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
 
+    // A later capture follows the ReplayCheck, whose failure stops the apply stage. A snapshot alone has no replayed entry.
+    private bool HasUncheckedReplay =>
+        applier.Submitted < self.ReplayCheckIndex && applier.Submitted != self.Raft.SnapshotEnd.Index;
+
     /// <summary>Replies to a request for a part of an export, immediately or once the part has been read.</summary>
     public void Save(PendingRequest pending, SaveSnapshotRequest request)
     {
@@ -91,11 +95,12 @@ internal sealed class SnapshotExports(
     // The state machine is captured after all entries submitted so far. The built-in state already includes them.
     private void Begin(PendingRequest pending)
     {
-        if (applier.Submitted == LogIndex.Zero)
+        if (applier.Submitted == LogIndex.Zero || HasUncheckedReplay)
         {
-            string remedy = self.HasEmptyLog
-                ? ""
-                : $": no leader has confirmed its log. If that lasts, stop the server, {DataRemedies.SaveFromCopy}";
+            string cause = applier.Submitted == LogIndex.Zero
+                ? "no leader has confirmed its log"
+                : "it has replayed only a part of its log, which may need a leader";
+            string remedy = self.HasEmptyLog ? "" : $": {cause}. If that lasts, stop the server, {DataRemedies.SaveFromCopy}";
             clients.Complete(
                 pending, new ErrorReply(ServerErrorKind.Refused, $"{self.Options.Name} has no state to save yet{remedy}"));
             return;

@@ -5,7 +5,8 @@ namespace RaftSim.Server;
 // Failure modes, and why they cannot occur:
 // 1. A client sees the state before the comparison. Results and linearizable reads follow every entry that was committed before
 //    the start. Stale reads and watches wait for the compared entry, too.
-// 2. A snapshot makes the changed state permanent. None is begun before that entry, and the server stops at it.
+// 2. A snapshot or an archive makes the changed state permanent. Neither is captured between the first replayed entry and that
+//    one, and the server stops at it.
 // 3. The record is replaced before it has been compared. Nothing is recorded until then, so the previous build finds it again.
 // 4. A half-changed state is recorded. The last entry is forgotten before the state changes, and known again only afterwards.
 // 5. A correct server stops. A record counts only for the entry that it was made after, and not if the replay skips a command
