@@ -120,6 +120,20 @@ public sealed partial class ReplayCheckTests
     }
 
     [Fact]
+    public void A_sample_serializes_the_state_once()
+    {
+        StateHolder<Watched> holder = new(new(), BankJson.Default);
+        SessionMachine machine = Start(holder);
+        new StateMachineRunner(machine).Apply(holder.Log("{}"));
+        int before = holder.Value.Writes;
+
+        Sample(machine);
+
+        Assert.Equal(before + 1, holder.Value.Writes);
+        Assert.Equal(holder.CheckedState!.TryGetChecksums()!.Members, _stored!.Members);
+    }
+
+    [Fact]
     public void A_stop_records_a_state_that_is_too_large_for_a_sample()
     {
         SessionMachine machine = Start(new Bank(fee: 1, padding: 2 << 20));
@@ -237,7 +251,17 @@ public sealed partial class ReplayCheckTests
 
     internal sealed record AccountInCents(int Balance = 0, bool IsInCents = true);
 
-    [JsonSerializable(typeof(Account)), JsonSerializable(typeof(AccountInCents))]
+    internal sealed class Watched : IJsonOnSerializing
+    {
+        public int Balance { get; set; } = 1;
+
+        [JsonIgnore]
+        public int Writes { get; private set; }
+
+        void IJsonOnSerializing.OnSerializing() => Writes++;
+    }
+
+    [JsonSerializable(typeof(Account)), JsonSerializable(typeof(AccountInCents)), JsonSerializable(typeof(Watched))]
     internal sealed partial class BankJson : JsonSerializerContext;
 
     private class Bank(int fee, int version = 0, int padding = 0)

@@ -167,7 +167,7 @@ public sealed partial class StateChecksumTests
         MemberChecksum.FindChanged(MembersOf(before), MembersOf(after));
 
     private static IReadOnlyList<MemberChecksum> MembersOf<T>(T state) =>
-        Holder(state).CheckedState!.GetChecksums(long.MaxValue)!.Members;
+        Holder(state).CheckedState!.TryGetChecksums()!.Members;
 
     private static ChecksumSample SampleOf(IStateMachine machine) => SampleOf(new SessionMachine(machine), command: null);
 

@@ -172,24 +172,14 @@ internal sealed class Checksummer(IStateMachine machine, ReplayCheck? replay = n
         };
     }
 
-    private TypedChecksum? ChecksumOfWholeState()
-    {
-        try
-        {
-            return machine is SimpleStateMachine { CheckedState: { } state } && state.GetChecksum(long.MaxValue) is { } sum
-                ? new(sum, Prng.Hash(state.Layout, unchecked((ulong)machine.CodeVersion)))
-                : null;
-        }
-        catch (Exception)
-        {
-            // It is read-only, so the server can continue. The next snapshot reports why the state cannot be serialized.
-            return null;
-        }
-    }
+    private TypedChecksum? ChecksumOfWholeState() =>
+        machine is SimpleStateMachine { CheckedState: { } state } && state.TryGetChecksums() is { } checksums
+            ? new(checksums.Total, Prng.Hash(state.Layout, unchecked((ulong)machine.CodeVersion)))
+            : null;
 
     private ChecksumSample WithState(ChecksumSample sample)
     {
-        if (UnorderedChecksum.Of(machine) is not ({ } unordered, var layout))
+        if (UnorderedChecksum.Of(machine) is not ({ } unordered, var layout, var json))
         {
             return sample;
         }
@@ -197,9 +187,22 @@ internal sealed class Checksummer(IStateMachine machine, ReplayCheck? replay = n
         ulong version = unchecked((ulong)machine.CodeVersion);
         ulong format = (machine as SimpleStateMachine)?.StateFormat ?? 0;
         sample = sample with { State = unordered, Format = Prng.Hash(format, version) };
-        return layout is { } known && (replay?.Record() ?? machine.GetStateChecksum()) is { } ordered
+        return layout is { } known && OrderedChecksumOf(json) is { } ordered
             ? sample with { Ordered = new(ordered, Prng.Hash(known, version)) }
             : sample;
+    }
+
+    // Only the user's own GetStateChecksum must serialize the state again.
+    private ulong? OrderedChecksumOf(ReadOnlyMemory<byte> json)
+    {
+        if (machine is not SimpleStateMachine { CheckedState: { } state })
+        {
+            return machine.GetStateChecksum();
+        }
+
+        StateChecksums checksums = state.ChecksumsOf(json.Span);
+        replay?.Record(checksums);
+        return checksums.Total;
     }
 
     private void Sample()

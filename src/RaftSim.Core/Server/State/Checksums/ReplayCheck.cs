@@ -90,7 +90,7 @@ internal sealed class ReplayCheck(StateDigester state, AppliedState? previous, l
             return null;
         }
 
-        StateChecksums? replayed = IdentityOf(entry) == expected.Entry ? TryGetChecksums() : null;
+        StateChecksums? replayed = IdentityOf(entry) == expected.Entry ? state.TryGetChecksums() : null;
         if (replayed is not null && !IsExempt(expected)
             && MemberChecksum.FindChanged(expected.Members, replayed.Members).ToArray() is [_, ..] changed)
         {
@@ -107,20 +107,25 @@ internal sealed class ReplayCheck(StateDigester state, AppliedState? previous, l
         }
 
         _expected = null;
-        Store(replayed);
+        Record(replayed);
         return null;
     }
 
-    /// <summary>Records a state that is small enough for a sample, and returns its checksum.</summary>
-    public ulong? Record()
+    /// <summary>Records the checksums of the present state, if it has any.</summary>
+    public void Record(StateChecksums? checksums)
     {
-        StateChecksums? checksums = state.GetChecksums(StateDigester.SampleBytesMax);
-        Store(checksums);
-        return checksums?.Total;
+        if (checksums is not null && NeedsRecord && _last is { } entry)
+        {
+            _recorded = entry.Index;
+            store(new(entry.Index, IdentityOf(entry), state.Layout, _highestAccepted, checksums.Members)
+            {
+                Skipped = _skipped, ConvertedFrom = IsConverted ? _snapshot : null,
+            });
+        }
     }
 
     /// <summary>Records a state of any size, because no command waits any more.</summary>
-    public void RecordAtStop() => Store(NeedsRecord ? TryGetChecksums() : null);
+    public void RecordAtStop() => Record(NeedsRecord ? state.TryGetChecksums() : null);
 
     private static bool MayChangeState(in AppliedEntry entry) =>
         entry is { RestartsChecksum: false, Restore: null or { Verb: RestoreVerb.Commit } };
@@ -149,31 +154,6 @@ internal sealed class ReplayCheck(StateDigester state, AppliedState? previous, l
     // The rollback of a conversion loads the same snapshot without it.
     private bool IsExempt(AppliedState expected) =>
         HasDiverged || _skipped > expected.Skipped || IsConverted || expected.ConvertedFrom == _snapshot;
-
-    private StateChecksums? TryGetChecksums()
-    {
-        try
-        {
-            return state.GetChecksums(long.MaxValue);
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            // Samples and snapshots report a state that cannot be written.
-            return null;
-        }
-    }
-
-    private void Store(StateChecksums? checksums)
-    {
-        if (checksums is not null && NeedsRecord && _last is { } entry)
-        {
-            _recorded = entry.Index;
-            store(new(entry.Index, IdentityOf(entry), state.Layout, _highestAccepted, checksums.Members)
-            {
-                Skipped = _skipped, ConvertedFrom = IsConverted ? _snapshot : null,
-            });
-        }
-    }
 
     // The value grows with the date, like the serial number of a DNS zone. So a server that has joined after the previous value
     // was removed from the settings also names one that is new to the others.

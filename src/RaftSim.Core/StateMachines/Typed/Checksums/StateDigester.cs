@@ -9,10 +9,10 @@ internal sealed class StateDigester(TypeShape shape, ulong schemaHash)
     public const long SampleBytesMax = 1 << 20;
 
     /// <summary>Returns the checksums; <see langword="null"/> if the state has more than the given bytes.</summary>
-    public required Func<long, StateChecksums?> GetChecksums { get; init; }
+    public required Func<long, StateChecksums?> GetChecksums { private get; init; }
 
-    /// <summary>Like <see cref="GetChecksums"/>, but returns the <see cref="UnorderedChecksum"/>.</summary>
-    public required Func<long, ulong?> GetUnordered { private get; init; }
+    /// <summary>Like <see cref="GetChecksums"/>, but returns the <see cref="UnorderedChecksum"/> and the JSON.</summary>
+    public required Func<long, (ulong Checksum, ReadOnlyMemory<byte> Json)?> GetUnordered { private get; init; }
 
     public required bool HasCustomLoad { get; init; }
 
@@ -26,15 +26,43 @@ internal sealed class StateDigester(TypeShape shape, ulong schemaHash)
     public bool? HasConverted { get; private set; }
 
     /// <summary>Returns the result of <see cref="IStateMachine.GetStateChecksum"/>, with a limit on the state's size.</summary>
-    public ulong? GetChecksum(long bytesMax) =>
-        HasCustomFormat || UnorderedChecksum.TryInclude(Layout) ? GetUnordered(bytesMax) : GetChecksums(bytesMax)?.Total;
+    public ulong? GetChecksum(long bytesMax)
+    {
+        if (HasCustomFormat)
+        {
+            return GetUnordered(bytesMax)?.Checksum;
+        }
+
+        return UnorderedChecksum.InProgress is { } call
+            ? call.Include(Layout, GetUnordered(bytesMax))
+            : GetChecksums(bytesMax)?.Total;
+    }
+
+    /// <summary>
+    /// Returns the checksums of a state of any size; <see langword="null"/> if it cannot be written, which samples and snapshots
+    /// report.
+    /// </summary>
+    public StateChecksums? TryGetChecksums()
+    {
+        try
+        {
+            return GetChecksums(long.MaxValue);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns the checksums of a saved state.</summary>
+    public StateChecksums ChecksumsOf(ReadOnlySpan<byte> json) => StateChecksumWriter.Of(json, shape);
 
     /// <summary>
     /// Returns the members that have other values in the state than in some JSON. It leaves out those that the JSON lacks, which
     /// may have got their values from initializers.
     /// </summary>
     public IEnumerable<string> FindChanged(ReadOnlySpan<byte> json) => MemberChecksum.FindChanged(
-        StateChecksumWriter.Of(json, shape).Members.Where(static saved => saved.Tokens != 0), GetChecksums(long.MaxValue)!.Members);
+        ChecksumsOf(json).Members.Where(static saved => saved.Tokens != 0), GetChecksums(long.MaxValue)!.Members);
 
     /// <summary>Compares the state with the snapshot that has just replaced it.</summary>
     public void RecordLoad(ReadOnlySpan<byte> snapshot)

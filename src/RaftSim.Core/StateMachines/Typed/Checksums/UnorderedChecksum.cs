@@ -11,15 +11,19 @@ internal sealed class UnorderedChecksum
     private static UnorderedChecksum? _inProgress;
 
     private ulong? _layout;
+    private ReadOnlyMemory<byte> _json;
+
+    /// <summary>The call for which a typed state must give this checksum; <see langword="null"/> outside of one.</summary>
+    public static UnorderedChecksum? InProgress => _inProgress;
 
     /// <summary>Calls <see cref="IStateMachine.GetStateChecksum"/>.</summary>
-    /// <returns>Its result, and a hash of the layouts of the typed states that it includes, if there are any.</returns>
-    public static (ulong? Checksum, ulong? Layout) Of(IStateMachine machine)
+    /// <returns>Its result, a hash of the layouts of any typed states that it includes, and the JSON of the last one.</returns>
+    public static (ulong? Checksum, ulong? Layout, ReadOnlyMemory<byte> Json) Of(IStateMachine machine)
     {
         UnorderedChecksum call = _inProgress = new();
         try
         {
-            return (machine.GetStateChecksum(), call._layout);
+            return (machine.GetStateChecksum(), call._layout, call._json);
         }
         finally
         {
@@ -27,10 +31,11 @@ internal sealed class UnorderedChecksum
         }
     }
 
-    /// <summary>Returns whether a typed state must give this checksum, and if so records its <see cref="StateLayout"/>.</summary>
-    public static bool TryInclude(ulong layout)
+    /// <summary>Records the <see cref="StateLayout"/> and the JSON of a typed state, and returns its checksum.</summary>
+    public ulong? Include(ulong layout, (ulong Checksum, ReadOnlyMemory<byte> Json)? state)
     {
-        _inProgress?._layout = Prng.Hash(_inProgress._layout ?? 0, layout);
-        return _inProgress is not null;
+        _layout = Prng.Hash(_layout ?? 0, layout);
+        _json = state?.Json ?? default;
+        return state?.Checksum;
     }
 }
