@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace RaftSim.Server;
@@ -13,6 +14,22 @@ namespace RaftSim.Server;
 /// </summary>
 internal static class NullBytes
 {
+    /// <summary>Throws at the start if this .NET lacks what <see cref="ToEmpty"/> needs at the first null array.</summary>
+    public static void RequireSupport(JsonSerializerContext context)
+    {
+        try
+        {
+            _ = context.GetTypeInfo(typeof(byte[])) is { } bytes && CanUseFastPath(bytes);
+        }
+        catch (MissingMemberException e)
+        {
+            throw new PlatformNotSupportedException(
+                $"RaftSim cannot write the byte[] in {context.GetType().Name} with this version of System.Text.Json: upgrade "
+                + "RaftSim, or run the program on .NET 11",
+                e);
+        }
+    }
+
     /// <summary>Edits the JSON that a context has written for a value of a type.</summary>
     public static ReadOnlyMemory<byte> ToEmpty(ReadOnlyMemory<byte> json, TypeShape shape)
     {
@@ -29,20 +46,21 @@ internal static class NullBytes
 
     private static void Edit(JsonEditor editor, JsonElement json, TypeShape declared)
     {
-        // The fast path cannot write a discriminator.
-        bool isFastPath = declared.Info.PolymorphismOptions is null && CanUseFastPath(declared.Info);
         foreach (JsonPart part in JsonWalker.PartsOf(json, declared))
         {
             if (part.Value.ValueKind != JsonValueKind.Null)
             {
                 Edit(editor, part.Value, part.Shape);
             }
-            else if (isFastPath && part.Shape.Info.Type == typeof(byte[]))
+            else if (part.Shape.Info.Type == typeof(byte[]) && IsOnFastPath(declared.Info))
             {
                 editor.Replace(part.Value, [.. "\"\""u8]);
             }
         }
     }
+
+    // The fast path cannot write a discriminator.
+    private static bool IsOnFastPath(JsonTypeInfo info) => info.PolymorphismOptions is null && CanUseFastPath(info);
 
     // No public member tells it, and it depends on a dozen options and on every type that this one contains.
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "get_CanUseSerializeHandler")]
