@@ -14,20 +14,20 @@ internal sealed class DivergenceFile
 
     private const byte Format = 1;
 
-    private readonly string _path;
+    private readonly BackgroundFile _file;
 
     /// <summary>Reads the file of a data directory.</summary>
     public DivergenceFile(string directory)
     {
-        _path = Path.Combine(directory, FileName);
-        Latest = Read();
+        _file = new(Path.Combine(directory, FileName), isSynced: true);
+        Latest = _file.Read(Parse);
     }
 
     /// <summary>What was read, or recorded since.</summary>
     public Divergence Latest { get; private set; }
 
     /// <summary>Completes when the file has <see cref="Latest"/>.</summary>
-    public Task Written { get; private set; } = Task.CompletedTask;
+    public Task Written => _file.Written;
 
     /// <summary>Updates the file in the background, because the server's loop must not wait for the disk.</summary>
     public void Record(Divergence divergence)
@@ -35,56 +35,10 @@ internal sealed class DivergenceFile
         if (divergence != Latest)
         {
             Latest = divergence;
-            Written = WriteAsync(Written, divergence);
+            _file.Write(ChecksumMap.To(divergence) is { } message ? [Format, .. message.ToByteArray()] : null);
         }
     }
 
-    private Divergence Read()
-    {
-        try
-        {
-            return File.Exists(_path)
-                && SizeLimitedInput.TryRead(_path, SizeLimitedInput.FileBytesMax) is [Format, .. var message]
-                ? ChecksumMap.From(Wire.Proto.Divergence.Parser.ParseFrom(message))
-                : default;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return default;
-        }
-    }
-
-    private async Task WriteAsync(Task previous, Divergence divergence)
-    {
-        await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        try
-        {
-            if (ChecksumMap.To(divergence) is { } message)
-            {
-                Replace([Format, .. message.ToByteArray()]);
-            }
-            else
-            {
-                File.Delete(_path);
-            }
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            // The log reports a failing disk.
-        }
-    }
-
-    private void Replace(ReadOnlySpan<byte> content)
-    {
-        string temporary = _path + ".tmp";
-        using (FileStream file = PrivateFiles.Create(temporary))
-        {
-            file.Write(content);
-            file.Flush();
-            FileSync.Sync(file.SafeFileHandle, temporary);
-        }
-
-        FileMove.Move(temporary, _path);
-        FileSync.SyncDirectory(Path.GetDirectoryName(_path)!);
-    }
+    private static Divergence Parse(byte[] content) =>
+        content is [Format, .. var message] ? ChecksumMap.From(Wire.Proto.Divergence.Parser.ParseFrom(message)) : default;
 }
