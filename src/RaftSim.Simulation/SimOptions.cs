@@ -52,9 +52,6 @@ public sealed record SimOptions
     /// <summary>The share of <see cref="ThrowingCommands"/>. They need a <see cref="FatalCommand"/>.</summary>
     internal int ThrowsPerMille { get; init; }
 
-    /// <summary>Whether an exception in Apply fails only its command, as on a real server. If not, it fails the run.</summary>
-    internal bool UndoesCommands { get => field || FatalCommand is not null; init; }
-
     /// <summary>
     /// The client requests of <see cref="SimWorld.StartWorkload"/> and <see cref="SimWorld.Run"/>, unless
     /// <see cref="SimWorld.WithWorkload"/> sets them. In a world of a swarm, the seed draws the properties that are left at their

@@ -8,12 +8,14 @@ namespace RaftSim.Testing;
 internal sealed class ServerObserver(int number, ResultComparison comparison, ClusterEvents events) : IApplyObserver
 {
     private LogIndex _applied;
+    private ServerFailedException? _failedCommand;
 
     public Lock Gate { get; } = new();
 
     public int Number => number;
 
-    public bool ExpectsExceptions { get; set; }
+    /// <summary>The first command for which Apply has thrown on this server; <see langword="null"/> for none.</summary>
+    public ServerFailedException? FailedCommand => Volatile.Read(ref _failedCommand);
 
     /// <summary>The state machine of the latest start.</summary>
     public IStateMachine? Machine { get; private set; }
@@ -40,6 +42,9 @@ internal sealed class ServerObserver(int number, ResultComparison comparison, Cl
         comparison.RecordApplied(
             new(entry, result.Result, SessionMachine.IsForMachine(entry, result), number, RestoredFrom, IsUpgraded));
     }
+
+    public void Failed(in AppliedEntry entry, Exception cause) => Interlocked.CompareExchange(
+        ref _failedCommand, new(StateMachineRunner.ProblemOf(entry, cause), cause), null);
 
     public void Restored(LogIndex through)
     {

@@ -283,7 +283,6 @@ internal class RealCluster : ClusterDriver
         options.Transport = received => Network.Wrap(address, _transport(address, received));
         options.Engine = _engine;
         options.DataFolder = Path.Combine(_directory.Path, options.Name);
-        _observers[server].ExpectsExceptions = ExpectsExceptions;
         options.ApplyObserver = _observers[server];
         options.IterationObserver = node => _invariants.Observe(options.Name, node);
         options.InterceptDisk = _disks[server].Intercept;
@@ -307,6 +306,12 @@ internal class RealCluster : ClusterDriver
 
     private void ThrowIfServerFailed()
     {
+        if (!ExpectsExceptions && _observers.Select(static one => one.FailedCommand).FirstOrDefault(static one => one is not null)
+            is { } failed)
+        {
+            throw failed;
+        }
+
         foreach (LocalServer server in Nodes.Servers)
         {
             if (server.Failure is { } failure && !_injectedFailures.ContainsKey(failure)

@@ -30,7 +30,7 @@ internal sealed class BuiltInCheckers(World world)
     public IChecker[] Basic() =>
     [
         new CommitsNeverChange(History), new ElectionSafety(), new SameBuiltInState(world), new KnownCommands(world),
-        new SkipConsistency(), new ConcurrentQueries(), new SessionExpiry(world.Options.DriftPpmMax),
+        new NoExceptions(), new SkipConsistency(), new ConcurrentQueries(), new SessionExpiry(world.Options.DriftPpmMax),
         .. world.HasUserMachine ? [NewReplicaComparison()] : Array.Empty<IChecker>(),
     ];
 

@@ -230,6 +230,7 @@ internal sealed class Disks(World world)
         server.Disk.Wipe();
         server.StateDirectory?.Wipe();
         server.AppliedState = null;
+        server.StoredDivergence = default;
         server.DiskId = default;
         world.Addresses.RefreshPeers(server.Number);
         server.PendingLoss = PendingDiskLoss.None;

@@ -71,8 +71,8 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     /// <summary>The content of the file that a real server has for its <see cref="ReplayCheck"/>.</summary>
     public AppliedState? AppliedState { get; set; }
 
-    /// <summary>Whether it was reported as diverged when it last stopped.</summary>
-    public bool HasStoppedDiverged { get; set; }
+    /// <summary>The content of the file in which a real server keeps a reported divergence.</summary>
+    public Autopilot.Divergence StoredDivergence { get; set; }
 
     public SimDisk Disk { get; } = disk;
 

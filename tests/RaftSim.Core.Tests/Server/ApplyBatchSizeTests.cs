@@ -82,8 +82,14 @@ public sealed class ApplyBatchSizeTests
 
     private sealed class Stage(ApplyBatchSizeTests test) : IApplyStage
     {
-        public void Submit(ReadOnlyMemory<AppliedEntry> entries, LogIndex through)
+        public void Submit(ApplyJob job)
         {
+            if (job is ChecksumJob)
+            {
+                return;
+            }
+
+            (ReadOnlyMemory<AppliedEntry> entries, LogIndex through) = Assert.IsType<EntriesJob>(job);
             test._batchSizes.Add(entries.Length);
             List<ApplyResult> results = [];
             foreach (ref readonly AppliedEntry entry in entries.Span)
@@ -94,10 +100,6 @@ public sealed class ApplyBatchSizeTests
 
             test._inputs.Enqueue(ServerInput.Applied(through, results));
         }
-
-        public void Query(ulong number, ReadOnlyMemory<byte> query) => Assert.Fail("nothing is asked");
-
-        public void Submit(in SnapshotOp op) => Assert.Fail("no snapshot is due");
     }
 
     private sealed class NullTransport : ITransport

@@ -153,11 +153,7 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
 
     public void Submit(in DiskOp op) => throw new NotSupportedException();
 
-    public void Submit(ReadOnlyMemory<AppliedEntry> entries, LogIndex through) => throw new NotSupportedException();
-
-    public void Submit(in SnapshotOp op) => throw new NotSupportedException();
-
-    public void Query(ulong number, ReadOnlyMemory<byte> query) => throw new NotSupportedException();
+    public void Submit(ApplyJob job) => Assert.IsType<ChecksumJob>(job);
 
     private static RecoveredState Formed(int[] nonVoters, ulong[] terms)
     {

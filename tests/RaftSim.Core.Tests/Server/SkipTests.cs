@@ -88,17 +88,17 @@ public sealed class SkipTests
     {
         Skip skip = Skip.Of(_entry, null);
         ThisServer self = new(Options, null, default);
-        SkipGate gate = new(self, new Reporter(self, new NoEvents()), stage: null!);
+        SkipTracker skips = new(self, new Reporter(self, new NoEvents()));
         if (isSkipFirst)
         {
-            gate.Agree(skip);
+            skips.Agree(skip);
         }
 
-        gate.Restore(isObeyed ? [skip] : [], skip.Index);
-        gate.Agree(skip);
+        skips.Restore(isObeyed ? [skip] : [], skip.Index);
+        skips.Agree(skip);
         string line = "s1 has not skipped the command at index 57, but the cluster has: start it with the setting "
             + $"SkipCommands={skip}, and if it stops again, {DataRemedies.ForUnusableData}";
-        Assert.Equal(isObeyed ? null : line, gate.Failure);
+        Assert.Equal(isObeyed ? null : line, skips.Failure);
     }
 
     private sealed class NoEvents : IServerEvents

@@ -79,6 +79,9 @@ internal sealed class WorldListeners
     /// <summary>A server has applied an entry of any kind.</summary>
     public EntryListener? EntryApplied { get; set; }
 
+    /// <summary>A state machine has thrown for an entry, although the world has not arranged that.</summary>
+    public Action<SimServer, AppliedEntry, Exception>? ApplyThrew { get; set; }
+
     /// <summary>A server has applied or skipped a command at which state machines may throw.</summary>
     public EntryListener? FailingCommandEnded { get; set; }
 

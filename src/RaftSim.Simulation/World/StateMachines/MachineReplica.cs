@@ -1,11 +1,15 @@
 using System.Globalization;
 using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 
 /// <summary>A standalone state machine replica that belongs to no server, but is run in the same way as theirs.</summary>
 internal sealed class MachineReplica(IStateMachine machine)
 {
+    /// <summary>The invariant that no state machine throws.</summary>
+    public const string ExceptionInvariantName = "no-exceptions";
+
     private const int ChunkBytes = 256;
 
     private readonly StateMachineRunner _runner = SimApplyStage.RunnerOf(new SessionMachine(machine));
@@ -21,13 +25,25 @@ internal sealed class MachineReplica(IStateMachine machine)
     /// <summary>The events that it has published for that entry.</summary>
     public IReadOnlyList<ReadOnlyMemory<byte>> LastEvents { get; private set; } = [];
 
+    /// <summary>Returns the violation for a state machine that has thrown in Apply.</summary>
+    public static ViolationException Threw(string subject, in AppliedEntry entry, Exception cause) => new(
+        ExceptionInvariantName,
+        $"{subject} threw when it applied the command {ByteFormatter.Of(entry.Payload.Span)} at index {entry.Index}: {cause}");
+
     /// <summary>Applies an entry; returns the result.</summary>
     public ReadOnlyMemory<byte> Apply(in AppliedEntry entry)
     {
         LastEntry = entry;
-        ApplyResult applied = SimApplyStage.Apply(_runner, entry, server: null);
-        LastEvents = applied.Events?.Events ?? [];
-        return applied.Result;
+        try
+        {
+            ApplyResult applied = _runner.Apply(entry);
+            LastEvents = applied.Events?.Events ?? [];
+            return applied.Result;
+        }
+        catch (InvariantException exception) when (exception.InnerException is { } cause && entry.Restore is null)
+        {
+            throw Threw("a replica of the state machine", entry, cause);
+        }
     }
 
     /// <summary>Executes a query.</summary>

@@ -25,42 +25,34 @@ internal sealed class ThrowingCommands(World world)
     /// <summary>The commands at which some servers may throw, although one has completed them.</summary>
     public IEnumerable<LogIndex> Completed => from fate in _fates where fate.Value == Fate.Completed select fate.Key;
 
-    /// <summary>Whether an entry is one at which state machines may throw. The first call for an index decides that.</summary>
-    public bool Concerns(in AppliedEntry entry)
+    /// <summary>
+    /// Before a server applies an entry: returns whether state machines may throw at it, as they also do at
+    /// <see cref="SimOptions.FatalCommand"/>. <see cref="EndEntry"/> must then follow.
+    /// </summary>
+    public bool BeginEntry(SimServer server, in AppliedEntry entry)
     {
-        // The step that abandons a restore has the index of the entry before it.
-        if (world.Options.ThrowsPerMille == 0 || entry.Restore is not null)
+        if (world.Options.FatalCommand is { } failing && failing.Span.SequenceEqual(entry.Payload.Span))
+        {
+            return true;
+        }
+
+        if (!Concerns(entry))
         {
             return false;
         }
 
-        Draw draw = Draw.Of(world.Seed, RandomStream.Services).At(entry.Index.Value);
-        if (entry.Index > _drawnThrough && !_hasEnded && draw.PerMille(ThrowKey.Throws, world.Options.ThrowsPerMille)
-            && SessionMachine.IsForMachine(entry, default))
-        {
-            _fates.Add(entry.Index, draw.PerMille(ThrowKey.DependsOnBuild, 400) ? Fate.DependsOnBuild : Fate.AlwaysThrows);
-        }
-
-        _drawnThrough = LogIndex.Max(_drawnThrough, entry.Index);
-        return _fates.ContainsKey(entry.Index);
+        TallyServices.Of(server.Apply!.Machine)!.InjectsException = Throws(server, entry.Index);
+        return true;
     }
 
-    /// <summary>Whether a server's process throws at such an entry.</summary>
-    public bool Throws(SimServer server, LogIndex index)
+    public void EndEntry(SimServer server, in AppliedEntry entry, bool isCompleted)
     {
-        Draw draw = Draw.Of(world.Seed, RandomStream.Services).At(server.Number).At(server.Incarnation);
-        bool isBadBuild = !_hasEnded && draw.PerMille(ThrowKey.BadBuild, BadBuildsPerMille);
-        return _fates[index] switch
+        TallyServices.Of(server.Apply!.Machine)?.InjectsException = false;
+        if (isCompleted && _fates.ContainsKey(entry.Index))
         {
-            Fate.AlwaysThrows => true,
-
-            // The others may skip a command without a server that was no member then, so it would have to stop.
-            Fate.DependsOnBuild => isBadBuild || !WasMember(server, index),
-            _ => isBadBuild && !world.IsClone(server.Number),
-        };
+            _fates[entry.Index] = Fate.Completed;
+        }
     }
-
-    public void RecordCompleted(LogIndex index) => _fates[index] = Fate.Completed;
 
     /// <summary>Whether an operator answers a stop at an entry with another build, and not with a skip.</summary>
     public bool NeedsOtherBuild(SimServer server, LogIndex index) => _fates.TryGetValue(index, out Fate fate)
@@ -83,6 +75,40 @@ internal sealed class ThrowingCommands(World world)
 
             world.RunFor(Duration.Seconds(1));
         }
+    }
+
+    // The first call for an index decides whether state machines may throw there.
+    private bool Concerns(in AppliedEntry entry)
+    {
+        // The step that abandons a restore has the index of the entry before it.
+        if (world.Options.ThrowsPerMille == 0 || entry.Restore is not null)
+        {
+            return false;
+        }
+
+        Draw draw = Draw.Of(world.Seed, RandomStream.Services).At(entry.Index.Value);
+        if (entry.Index > _drawnThrough && !_hasEnded && draw.PerMille(ThrowKey.Throws, world.Options.ThrowsPerMille)
+            && SessionMachine.IsForMachine(entry, default))
+        {
+            _fates.Add(entry.Index, draw.PerMille(ThrowKey.DependsOnBuild, 400) ? Fate.DependsOnBuild : Fate.AlwaysThrows);
+        }
+
+        _drawnThrough = LogIndex.Max(_drawnThrough, entry.Index);
+        return _fates.ContainsKey(entry.Index);
+    }
+
+    private bool Throws(SimServer server, LogIndex index)
+    {
+        Draw draw = Draw.Of(world.Seed, RandomStream.Services).At(server.Number).At(server.Incarnation);
+        bool isBadBuild = !_hasEnded && draw.PerMille(ThrowKey.BadBuild, BadBuildsPerMille);
+        return _fates[index] switch
+        {
+            Fate.AlwaysThrows => true,
+
+            // The others may skip a command without a server that was no member then, so it would have to stop.
+            Fate.DependsOnBuild => isBadBuild || !WasMember(server, index),
+            _ => isBadBuild && !world.IsClone(server.Number),
+        };
     }
 
     private bool MayHaveLostMember() =>

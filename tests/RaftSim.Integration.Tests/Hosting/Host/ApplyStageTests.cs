@@ -14,11 +14,11 @@ public sealed class ApplyStageTests
         using BusyMachine machine = new();
         Inbox inbox = new(new MonotonicClock(TimeProvider.System), 10);
         ApplyStage stage = new("s1", machine, inbox, _ => { });
-        stage.Submit(new SnapshotOp(1, SnapshotOpKind.Capture));
-        stage.Submit(new AppliedEntry[] { new(new(2), new(1), default, default, new byte[] { 1 }) }, new(2));
+        stage.Submit(new SnapshotJob(new(1, SnapshotOpKind.Capture)));
+        stage.Submit(new EntriesJob(new AppliedEntry[] { new(new(2), new(1), default, default, new byte[] { 1 }) }, new(2)));
         await machine.HasBegun.Task.DefaultTimeout();
 
-        stage.Submit(new SnapshotOp(1, SnapshotOpKind.Read, Buffer: new byte[10]));
+        stage.Submit(new SnapshotJob(new(1, SnapshotOpKind.Read, Buffer: new byte[10])));
         await machine.HasRead.Task.DefaultTimeout();
 
         machine.MayEnd.Set();
@@ -34,7 +34,7 @@ public sealed class ApplyStageTests
         ApplyStage stage = StartWithState(machine);
         AppliedEntry quick = new(new(2), new(1), default, default, default);
         AppliedEntry[] batch = [quick, quick with { Index = new(3), Payload = new byte[1] }, quick with { Index = new(4) }];
-        stage.Submit(batch, new(4));
+        stage.Submit(new EntriesJob(batch, new(4)));
         await machine.HasBegun.Task.DefaultTimeout();
 
         ApplyActivity activity = stage.Activity;
@@ -50,14 +50,14 @@ public sealed class ApplyStageTests
     {
         using BusyMachine machine = new() { ReadsSlowly = true };
         ApplyStage stage = StartWithState(machine);
-        stage.Submit(new SnapshotOp(1, SnapshotOpKind.CaptureCopy));
+        stage.Submit(new SnapshotJob(new(1, SnapshotOpKind.CaptureCopy)));
         await machine.HasCaptured.Task.DefaultTimeout();
-        stage.Submit(new SnapshotOp(1, SnapshotOpKind.Read, Buffer: new byte[10]));
+        stage.Submit(new SnapshotJob(new(1, SnapshotOpKind.Read, Buffer: new byte[10])));
         await machine.HasRead.Task.DefaultTimeout();
 
-        stage.Submit(new SnapshotOp(2, SnapshotOpKind.Capture));
-        stage.Submit(new SnapshotOp(2, SnapshotOpKind.Release));
-        stage.Submit(new AppliedEntry[] { new(new(2), new(1), default, default, new byte[] { 1 }) }, new(2));
+        stage.Submit(new SnapshotJob(new(2, SnapshotOpKind.Capture)));
+        stage.Submit(new SnapshotJob(new(2, SnapshotOpKind.Release)));
+        stage.Submit(new EntriesJob(new AppliedEntry[] { new(new(2), new(1), default, default, new byte[] { 1 }) }, new(2)));
         await machine.HasBegun.Task.DefaultTimeout();
 
         machine.MayEnd.Set();
@@ -71,13 +71,13 @@ public sealed class ApplyStageTests
     {
         using BusyMachine machine = new() { ReadsSlowly = true };
         ApplyStage stage = StartWithState(machine);
-        stage.Submit(new SnapshotOp(1, SnapshotOpKind.CaptureCopy));
+        stage.Submit(new SnapshotJob(new(1, SnapshotOpKind.CaptureCopy)));
         await machine.HasCaptured.Task.DefaultTimeout();
-        stage.Submit(new SnapshotOp(1, SnapshotOpKind.Read, Buffer: new byte[10]));
+        stage.Submit(new SnapshotJob(new(1, SnapshotOpKind.Read, Buffer: new byte[10])));
         await machine.HasRead.Task.DefaultTimeout();
 
-        stage.Submit(new SnapshotOp(1, SnapshotOpKind.Release));
-        stage.Submit(new AppliedEntry[] { new(new(2), new(1), default, default, new byte[] { 1 }) }, new(2));
+        stage.Submit(new SnapshotJob(new(1, SnapshotOpKind.Release)));
+        stage.Submit(new EntriesJob(new AppliedEntry[] { new(new(2), new(1), default, default, new byte[] { 1 }) }, new(2)));
         await machine.HasBegun.Task.DefaultTimeout();
 
         Assert.False(machine.ReleasingThread.Task.IsCompleted);
@@ -91,7 +91,7 @@ public sealed class ApplyStageTests
     private static ApplyStage StartWithState(BusyMachine machine)
     {
         ApplyStage stage = new("s1", machine, new(new MonotonicClock(TimeProvider.System), 10), _ => { });
-        stage.Submit(new AppliedEntry[] { new(new(1), new(1), default, default, default) }, new(1));
+        stage.Submit(new EntriesJob(new AppliedEntry[] { new(new(1), new(1), default, default, default) }, new(1)));
         return stage;
     }
 

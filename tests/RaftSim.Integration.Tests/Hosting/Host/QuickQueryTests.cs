@@ -133,12 +133,12 @@ public sealed class QuickQueryTests : IDisposable
     {
         TaskCompletionSource<(string?, int)> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
         _machine.Answers.Enqueue(answer);
-        _stage.Query(1, ReadOnlyMemory<byte>.Empty);
+        _stage.Submit(new QueryJob(1, new(ReadOnlyMemory<byte>.Empty)));
         return answer.Task;
     }
 
     private void Submit(byte command) =>
-        _stage.Submit(new AppliedEntry[] { new(new(1), new(1), default, default, new[] { command }) }, new(1));
+        _stage.Submit(new EntriesJob(new AppliedEntry[] { new(new(1), new(1), default, default, new[] { command }) }, new(1)));
 
     private sealed class CountingMachine : IStateMachine, IApplyObserver
     {
@@ -157,6 +157,8 @@ public sealed class QuickQueryTests : IDisposable
         public Lock Gate { get; } = new();
 
         public void Applied(in AppliedEntry entry, in ApplyResult result) { }
+
+        public void Failed(in AppliedEntry entry, Exception cause) { }
 
         public void Restored(LogIndex through) { }
 

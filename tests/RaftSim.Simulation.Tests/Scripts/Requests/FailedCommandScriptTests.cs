@@ -87,7 +87,7 @@ public sealed class FailedCommandScriptTests
     public void A_rebuild_replays_the_end_of_an_upgrade()
     {
         int version = 0;
-        TimedCluster cluster = new(seed: 1) { UndoesCommands = true };
+        TimedCluster cluster = new(seed: 1);
         cluster.Form(machine: () => new CountingMachine { Version = version });
         cluster.Write();
         version = 1;
@@ -400,7 +400,7 @@ public sealed class FailedCommandScriptTests
     [Seeds]
     public void A_leader_acknowledges_no_command_after_its_own_removal(ulong seed)
     {
-        TimedCluster cluster = new(seed) { UndoesCommands = true };
+        TimedCluster cluster = new(seed);
         cluster.Form();
         Array.ForEach(cluster.Servers, server => cluster.World.At(server).MustFail = true);
         cluster.MachineOf(Leader).HandlesOverflow = true;
@@ -419,7 +419,7 @@ public sealed class FailedCommandScriptTests
     [Seeds]
     public void Beside_a_member_of_the_last_release_a_server_stops(ulong seed)
     {
-        TimedCluster cluster = new(seed) { UndoesCommands = true };
+        TimedCluster cluster = new(seed);
         cluster.Rewrites = (from, message) => from == cluster.Other && message.Body is Announcement announcement
             ? ServerMessage.Of(announcement with { CommandLevel = ClusterCommand.FailedCommandsLevel - 1 })
             : message;
@@ -460,7 +460,7 @@ public sealed class FailedCommandScriptTests
     [Seeds]
     public void A_new_server_that_completes_a_skipped_command_stops(ulong seed)
     {
-        TimedCluster cluster = new(seed) { UndoesCommands = true };
+        TimedCluster cluster = new(seed);
         cluster.Form(static usual => usual with { AppendEntriesMax = 1, InflightAppendsMax = 1 });
         Array.ForEach(cluster.Servers, server => cluster.World.At(server).MustFail = true);
         RequireFailure(cluster, cluster.Send(Leader, Overflow));
@@ -478,7 +478,7 @@ public sealed class FailedCommandScriptTests
     [Seeds]
     public void A_snapshot_lists_a_skip_that_was_agreed_while_it_waited(ulong seed)
     {
-        TimedCluster cluster = new(seed) { UndoesCommands = true };
+        TimedCluster cluster = new(seed);
         cluster.Form(static usual => usual with { SnapshotEntries = 1 });
         Array.ForEach(cluster.Servers, server => cluster.World.At(server).MustFail = true);
         LogIndex failing = cluster.Write().Next;
@@ -520,7 +520,7 @@ public sealed class FailedCommandScriptTests
 
     private static TimedCluster Form(ulong seed, bool hasSnapshots = true)
     {
-        TimedCluster cluster = new(seed) { UndoesCommands = true };
+        TimedCluster cluster = new(seed);
         ulong entries = hasSnapshots && cluster.Random.Chance(1, 2) ? (ulong)cluster.Random.Within(1, 20) : 100_000;
         cluster.Form(usual => usual with { SnapshotEntries = entries, SnapshotChunkBytes = 64, LogMemoryBytes = 4 << 10 });
         Array.ForEach(cluster.Servers, server => cluster.World.At(server).MustFail = true);

@@ -243,7 +243,7 @@ public sealed partial class StoredTypeScriptTests : IDisposable
     // Twelve commands have granted Reader.
     private void Form(ulong seed, bool hasSnapshots, ulong entries = 5)
     {
-        _cluster = new(seed) { UndoesCommands = true };
+        _cluster = new(seed);
         _cluster.Form(
             options => hasSnapshots ? options with { SnapshotEntries = entries, TrailingEntries = 0 } : options,
             machine: () => _version());

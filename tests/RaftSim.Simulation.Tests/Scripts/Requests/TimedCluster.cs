@@ -56,9 +56,6 @@ internal sealed class TimedCluster : ScriptedCluster
     /// <summary>Replaces the messages that a server sends, given its number.</summary>
     public Func<int, ServerMessage, ServerMessage>? Rewrites { get; set; }
 
-    /// <inheritdoc cref="SimOptions.UndoesCommands"/>
-    public bool UndoesCommands { get; init; }
-
     public Forwarding Forwarding { get; set; }
 
     /// <summary>The forwarded requests and the requests for stats so far, including lost ones.</summary>
@@ -73,7 +70,6 @@ internal sealed class TimedCluster : ScriptedCluster
             StateMachine = machine ?? (static () => new CountingMachine()),
             Configure = (_, options) => change?.Invoke(Usual(options)) ?? Usual(options),
             TransportOf = (server, transport) => new Transport(this, server, transport),
-            UndoesCommands = UndoesCommands,
         };
         Create(servers, faultFree);
         World.Network.Rule = FilterMessage;

@@ -38,9 +38,10 @@ internal sealed class Applier
         _clients = clients;
         _inDoubtWrites = inDoubtWrites;
         State.AclRecords.Limits = self.Options.StateLimits;
-        Gate = new SkipGate(self, events, apply);
+        Skips = new SkipTracker(self, events);
+        Queue = new ApplyQueue(self.Skips, Skips, apply);
         Restores = new RestoreProgress(self, events, _replicated, apply);
-        Stalls = new ApplyStallDetector(self, events, Gate);
+        Stalls = new ApplyStallDetector(self, events, Queue);
         CommandTypes = new CommandTypeCheck(self, State);
     }
 
@@ -49,8 +50,10 @@ internal sealed class Applier
 
     public RestoreProgress Restores { get; }
 
-    /// <summary>All access to the apply stage goes through this gate.</summary>
-    public SkipGate Gate { get; }
+    /// <summary>Every job that uses the state goes through this queue.</summary>
+    public ApplyQueue Queue { get; }
+
+    public SkipTracker Skips { get; }
 
     public ApplyStallDetector Stalls { get; }
 
@@ -113,7 +116,7 @@ internal sealed class Applier
         if (_forStateMachine.Count > 0)
         {
             SubmitToStateMachine();
-            Gate.Release();
+            Queue.Release();
         }
         else if (Submitted > _applied && !_isApplying)
         {
@@ -248,7 +251,7 @@ internal sealed class Applier
 
     private void RestoreSkips(SnapshotManifest manifest, LogIndex last)
     {
-        Gate.Restore(manifest.Skips, last, manifest.SkipFloor);
+        Skips.Restore(manifest.Skips, last, manifest.SkipFloor);
         _self.Skips.Members.Restore(last, manifest.Configuration);
         RecordMembers(last);
     }
@@ -364,7 +367,7 @@ internal sealed class Applier
 
         if (command is SkipCommand agreed)
         {
-            Gate.Pass(agreed.Skip);
+            Skips.Pass(agreed.Skip);
         }
         else if (forStateMachine.RestartsChecksum)
         {
@@ -443,7 +446,7 @@ internal sealed class Applier
     {
         _isApplying = true;
         _lastDispatched = Submitted;
-        Gate.Submit(_forStateMachine.ToArray(), Submitted);
+        Queue.Submit(new EntriesJob(_forStateMachine.ToArray(), Submitted));
         _forStateMachine.Clear();
     }
 

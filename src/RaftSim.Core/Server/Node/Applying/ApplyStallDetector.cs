@@ -7,7 +7,7 @@ namespace RaftSim.Server;
 /// The invariant at risk: a server that makes progress is healthy. Results arrive only per batch, so the entry that the apply
 /// stage works on counts, too. So does all the time in which it replaces its state, because no limit fits every state's size.
 /// </remarks>
-internal sealed class ApplyStallDetector(ThisServer self, Reporter events, SkipGate gate)
+internal sealed class ApplyStallDetector(ThisServer self, Reporter events, ApplyQueue queue)
 {
     private (LogIndex Applied, LogIndex Entry) _position;
 
@@ -21,7 +21,7 @@ internal sealed class ApplyStallDetector(ThisServer self, Reporter events, SkipG
     public void Poll(LogIndex applied, LogIndex submitted, MonoTime now)
     {
         bool isWaiting = applied < submitted;
-        ApplyActivity activity = isWaiting ? gate.Activity : default;
+        ApplyActivity activity = isWaiting ? queue.Activity : default;
         if (!isWaiting || activity.IsLoading)
         {
             _since = null;

@@ -17,8 +17,9 @@ internal sealed class LocalChecksums(ThisServer self, Reporter events, IApplySta
 
         // The apply stage does not know the stored verdict.
         ChecksumPoll poll = new(verdict?.After(before.Divergence), now, self.Options.AutopilotStateInterval * IdleRounds);
-        Latest = apply.PollChecksums(
-            poll with { Applied = self.Raft.Status.Applied, CancelsReplayCheck = self.ReplayCheckIndex == LogIndex.Zero });
+        Latest = apply.Checksums;
+        apply.Submit(new ChecksumJob(
+            poll with { Applied = self.Raft.Status.Applied, CancelsReplayCheck = self.ReplayCheckIndex == LogIndex.Zero }));
         self.HasDivergedSinceStart = Latest.Divergence.IsInMinority;
 
         // The log may have lost its end. A restore must still outdate the stored verdict.

@@ -14,10 +14,10 @@ namespace RaftSim.Server;
 // 3. A promise is kept. It is durable before it is announced, and blocks the command in every later process, whatever its build.
 //    Older releases refuse a log with a promise.
 // 4. A promise is withdrawn only if it can no longer lead to a skip: a member has completed the command, or was removed.
-// 5. Nothing sees a half-changed state. The apply stage holds all work from the failure on (CommandUndo), and the gate passes
-//    none until the state is rebuilt (StateRebuilder).
+// 5. Nothing sees a half-changed state. The executor holds all work from the failure on (ApplyExecutor), and goes on only
+//    after the state is rebuilt (StateRebuilder, ApplyQueue).
 // 6. All servers skip the same commands, with the same result. Only a committed SkipCommand skips, and it names the exception.
-//    A server that was no member, and has completed the command, stops before it uses a later result (SkipGate).
+//    A server that was no member, and has completed the command, stops before it uses a later result (SkipTracker).
 
 /// <summary>Makes and withdraws this server's promise not to complete a command for which its state machine has thrown.</summary>
 internal sealed class FailedCommands(
@@ -32,7 +32,7 @@ internal sealed class FailedCommands(
     /// <summary>Handles an exception in Apply: rebuilds the state before the command, or stops the server.</summary>
     public void HandleFailure(ApplyFailure failure)
     {
-        applier.Gate.Suspend(failure);
+        applier.Queue.BeginUndo(failure);
         bool needsPromise = State.Failed is not null;
         if (needsPromise && !State.Promises.IsFirstAttempt(failure.Position))
         {
@@ -58,7 +58,7 @@ internal sealed class FailedCommands(
         }
 
         // A member that was added after the skip proves nothing. Its addition is committed only if the skip is, too.
-        applier.Gate.Release();
+        applier.Queue.Release();
         if (State.AwaitedByPromise is not { } skip)
         {
             return;
@@ -75,7 +75,7 @@ internal sealed class FailedCommands(
         }
     }
 
-    /// <summary>Runs pending work. The gate must have released what it can.</summary>
+    /// <summary>Runs pending work. The apply queue must have released what it can.</summary>
     public void Advance()
     {
         if (_stopError is not null)
@@ -96,7 +96,7 @@ internal sealed class FailedCommands(
     /// <summary>Ends the work of the state machine in a graceful stop. Returns whether there is a record to write.</summary>
     public bool TryRecordStop()
     {
-        if (applier.Gate.Halt() is not { } last || !self.NeedsStopRecord)
+        if (applier.Queue.Halt() is not { } last || !self.NeedsStopRecord)
         {
             return false;
         }

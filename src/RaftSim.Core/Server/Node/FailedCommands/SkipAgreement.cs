@@ -13,7 +13,7 @@ namespace RaftSim.Server;
 /// setting, or because of a promise: see <see cref="FailedCommands"/>.
 /// </remarks>
 internal sealed class SkipAgreement(
-    ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, Shutdown shutdown, SkipGate gate,
+    ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, Shutdown shutdown, Applier applier,
     FailedCommands failures, Announcer announcer, Proposer proposer,
     Func<ServerId, LogIndex, MonoTime, bool> isWaitingForSnapshot)
 {
@@ -27,7 +27,7 @@ internal sealed class SkipAgreement(
     /// <summary>Handles the announcement of another server.</summary>
     public void HandleAnnouncement(in Envelope envelope, Announcement announcement)
     {
-        gate.AddPeerSkips(announcement.Skips);
+        applier.Skips.AddPeerSkips(announcement.Skips);
         if (envelope.Cluster != self.Cluster)
         {
             return;
@@ -45,8 +45,8 @@ internal sealed class SkipAgreement(
     /// <summary>Runs pending work. Returns whether the consensus engine may have new output.</summary>
     public bool Advance(MonoTime now)
     {
-        gate.Release();
-        if (gate.Failure is { } failure)
+        applier.Queue.Release();
+        if (applier.Skips.Failure is { } failure)
         {
             shutdown.Fail(failure);
             return false;

@@ -20,8 +20,8 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     /// <inheritdoc cref="IApplyStage.Machine"/>
     public IStateMachine? Machine { get; init; }
 
-    /// <inheritdoc cref="IApplyStage.UndoesCommands"/>
-    public bool UndoesCommands { get; init; }
+    /// <inheritdoc cref="CommandUndo.IsPossibleFor"/>
+    public bool UndoesCommands => CommandUndo.IsPossibleFor(Machine);
 
     /// <summary>The entry at which a <see cref="ReplayCheck"/> compares the state; 0 unless the log has that entry.</summary>
     public LogIndex ReplayCheckIndex { get => field <= RecoveredThrough ? field : LogIndex.Zero; init; }

@@ -44,6 +44,9 @@ internal enum ServerInputKind : byte
 
     /// <summary>The user's state machine has thrown for a command. All entries before it have been reported as applied.</summary>
     ApplyFailed,
+
+    /// <summary>A <see cref="ReplayJob"/> has ended, with the reason for its failure or an empty string.</summary>
+    Replayed,
 }
 
 /// <summary>The outcome of an entry for the state machine or its client sessions.</summary>
@@ -198,6 +201,9 @@ internal readonly struct ServerInput
 
     /// <inheritdoc cref="ServerInputKind.ApplyFailed"/>
     internal static ServerInput ApplyFailed(ApplyFailure failure) => new(ServerInputKind.ApplyFailed, 0, failure);
+
+    /// <inheritdoc cref="ServerInputKind.Replayed"/>
+    internal static ServerInput Replayed(string error) => new(ServerInputKind.Replayed, 0, error);
 
     /// <inheritdoc cref="ServerInputKind.StopAnnounced"/>
     internal static ServerInput StopAnnounced() => new(ServerInputKind.StopAnnounced, 0, null);

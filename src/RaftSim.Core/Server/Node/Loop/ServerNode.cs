@@ -92,7 +92,7 @@ internal sealed class ServerNode
         _self = new ThisServer(options, engine, now)
         {
             Machine = apply.Machine, FreeBytes = () => disk.FreeBytes, PollDiskStall = _disk.PollStall, Listening = Listening,
-            UndoesCommands = apply.UndoesCommands, ReplayCheckIndex = apply.ReplayCheckIndex,
+            ReplayCheckIndex = apply.ReplayCheckIndex,
         };
         _events = new Reporter(_self, events);
         IdGenerator ids = new(prng.Derive(IdentityStream));
@@ -109,7 +109,7 @@ internal sealed class ServerNode
         _reports = new StatusReports(
             _self, _members, _outbox, _log, new LocalChecksums(_self, _events, apply), _applier, _trials);
         _probe = new AvailabilityProbe(_self, _members, _outbox, _log, _shutdown, _reports);
-        _snapshots = new Snapshots(_self, _events, ids, _outbox, clients, _shutdown, _log, _applier, _applier.Gate, disk);
+        _snapshots = new Snapshots(_self, _events, ids, _outbox, clients, _shutdown, _log, _applier, disk);
 
         Compatibility compatibility = new(_self, _members, clients, _applier.State);
         _discovery = new Discovery(_self, _events, ids, _members, _outbox, _log, leave, compatibility, _shutdown);
@@ -120,7 +120,7 @@ internal sealed class ServerNode
         _leaderSessions = new LeadershipSessions(_self, ids, _applier, _leadership.Proposer);
         _failures = new FailedCommands(_self, _members, _shutdown, _applier, compatibility, _snapshots);
         _skips = new SkipAgreement(
-            _self, _events, ids, _members, _shutdown, _applier.Gate, _failures, _discovery.Announcer, _leadership.Proposer,
+            _self, _events, ids, _members, _shutdown, _applier, _failures, _discovery.Announcer, _leadership.Proposer,
             _snapshots.Sender.IsWaitingBefore);
 
         _reads = new Reads(_self, ids, _members, clients.Pending);
@@ -329,6 +329,9 @@ internal sealed class ServerNode
             case ServerInputKind.ApplyFailed:
                 _failures.HandleFailure((ApplyFailure)input.Body!);
                 break;
+            case ServerInputKind.Replayed:
+                _snapshots.Rebuilder.HandleReplayed((string)input.Body!);
+                break;
             case ServerInputKind.Requested when input.Body is WaitRequest wait:
                 _waiters.Accept(input.Id, wait, now);
                 break;
@@ -367,13 +370,13 @@ internal sealed class ServerNode
 
     private void HandleApplied(LogIndex through, IReadOnlyList<ApplyResult> results, MonoTime now)
     {
-        if (_applier.Gate.TryAccept(through, results))
+        if (_applier.Skips.TryAccept(through, results))
         {
             _applier.HandleApplied(through, results, now);
         }
         else
         {
-            _shutdown.Fail(_applier.Gate.Failure!);
+            _shutdown.Fail(_applier.Skips.Failure!);
         }
     }
 

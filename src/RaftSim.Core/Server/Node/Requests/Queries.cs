@@ -26,7 +26,7 @@ internal sealed class Queries(IdGenerator identities, ClientRequests clients, Ap
         _queries.Add(number, (pending, applier.State.ReadFloor));
         _budget.Add(pending.Request);
         pending.Index = applier.SubmittedClientIndex;
-        applier.Gate.Query(number, query);
+        applier.Queue.Submit(new QueryJob(number, query));
     }
 
     /// <summary>Replies with the state machine's result, if the client is still waiting.</summary>

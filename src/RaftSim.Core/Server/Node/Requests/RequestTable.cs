@@ -219,7 +219,7 @@ internal sealed class RequestTable(
     // An on-disk state may have to be copied before its first part can be read. A follower leaves the timeout to the leader, and
     // keeps retrying.
     private bool IsReadingStateOnDisk(PendingRequest pending) => pending.Request is SaveSnapshotRequest && self.HasStateOnDisk
-        && (pending.Stage == PendingStage.Querying ? !applier.Gate.IsBlocked : WasSentToCurrentLeader(pending));
+        && (pending.Stage == PendingStage.Querying ? !applier.Queue.IsBlocked : WasSentToCurrentLeader(pending));
 
     private bool IsEndingRestore(PendingRequest pending) => pending.Request is RestoreSnapshotRequest restore
         && (pending.IsCommitted || (EndsOpenRestore(restore.Step) && StillHasLeader(pending)));

@@ -12,7 +12,7 @@ namespace RaftSim.Server;
 // entry and no vote, so a full disk blocks it. It retries about once a second.
 
 /// <summary>Schedules checkpoints of an on-disk state machine and tracks the latest durable one.</summary>
-internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutdown shutdown, Applier applier, IApplyStage apply)
+internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutdown shutdown, Applier applier)
 {
     // Bounds the size of the state machine's transaction and the replay after a restart.
     private const long BytesMax = 8 << 20;
@@ -49,7 +49,7 @@ internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutd
     public void RunDueWork(MonoTime now)
     {
         NextDeadline = MonoTime.Never;
-        bool hasChanged = applier.Submitted > _latest.Index && CanPersist && !applier.Gate.IsBlocked;
+        bool hasChanged = applier.Submitted > _latest.Index && CanPersist && !applier.Queue.IsBlocked;
         if (shutdown.IsStopping && !_hasPersistedForStop)
         {
             if (hasChanged)
@@ -128,7 +128,8 @@ internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutd
     {
         _dueAt = MonoTime.Never;
         _inFlight.Add(identities.NextNumber());
-        apply.Submit(new SnapshotOp(_inFlight[^1], SnapshotOpKind.Persist, applier.Submitted) { Checkpoint = checkpoint });
+        applier.Queue.Submit(
+            new SnapshotOp(_inFlight[^1], SnapshotOpKind.Persist, applier.Submitted) { Checkpoint = checkpoint });
     }
 
     /// <summary>A checkpoint, and <see cref="Applier.BytesCommitted"/> at its index.</summary>

@@ -8,7 +8,7 @@ namespace RaftSim.Server;
 /// read part by part on the server that serves the request. It does not affect the log.
 /// </summary>
 internal sealed class SnapshotExports(
-    ThisServer self, IdGenerator identities, ClientRequests clients, Applier applier, IApplyStage apply, Checkpoints checkpoints)
+    ThisServer self, IdGenerator identities, ClientRequests clients, Applier applier, Checkpoints checkpoints)
 {
     // Beyond this, the least recently used export is evicted.
     private const int ExportsMax = 4;
@@ -131,7 +131,7 @@ internal sealed class SnapshotExports(
         SnapshotExport export = new(identities.NewExportId(), identities.NextNumber(), handle.Last, SnapshotPrefix.Of(manifest));
         _exports.Add(export);
         AddReader(export, pending);
-        apply.Submit(new SnapshotOp(export.Number, SnapshotOpKind.CaptureCopy, applier.Submitted));
+        applier.Queue.Submit(new SnapshotOp(export.Number, SnapshotOpKind.CaptureCopy, applier.Submitted));
     }
 
     private void AddReader(SnapshotExport export, PendingRequest pending)
@@ -145,7 +145,7 @@ internal sealed class SnapshotExports(
         export.ExpiresAt = MonoTime.Never;
     }
 
-    private void ReadNextPart(SnapshotExport export) => apply.Submit(
+    private void ReadNextPart(SnapshotExport export) => applier.Queue.Submit(
         new SnapshotOp(export.Number, SnapshotOpKind.Read, Buffer: export.BeginPart(self.Options.StateLimits.SavedPartBytes)));
 
     private void HandleStep(SnapshotExport export, SnapshotOpResult result)
@@ -165,7 +165,7 @@ internal sealed class SnapshotExports(
             SavedPartReply part = export.EndPart(result.Length);
             if (part.IsLast)
             {
-                apply.Submit(new SnapshotOp(export.Number, SnapshotOpKind.Release));
+                applier.Queue.Submit(new SnapshotOp(export.Number, SnapshotOpKind.Release));
             }
 
             ReplyToReaders(export, part);
@@ -187,7 +187,7 @@ internal sealed class SnapshotExports(
     private void Drop(SnapshotExport export, string reason = "too many copies of the state are being saved")
     {
         _exports.Remove(export);
-        apply.Submit(new SnapshotOp(export.Number, SnapshotOpKind.Release));
+        applier.Queue.Submit(new SnapshotOp(export.Number, SnapshotOpKind.Release));
         ReplyToReaders(export, new ErrorReply(ServerErrorKind.Refused, reason));
     }
 }

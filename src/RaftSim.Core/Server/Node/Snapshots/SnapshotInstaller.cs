@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using RaftSim.Storage;
 
 namespace RaftSim.Server;
@@ -8,13 +7,10 @@ namespace RaftSim.Server;
 /// (dissertation §5.2).
 /// </summary>
 internal sealed class SnapshotInstaller(
-    ThisServer self, Reporter events, IdGenerator identities, Shutdown shutdown, Applier applier, IApplyStage apply,
-    SnapshotStore store, Checkpoints checkpoints)
+    ThisServer self, Reporter events, IdGenerator identities, Shutdown shutdown, Applier applier, SnapshotStore store,
+    Checkpoints checkpoints)
 {
     private const string Remedy = $"put the state back. If it is lost, {DataRemedies.ForUnusableData}";
-
-    // The next chunks are read while the state machine loads one.
-    private const int PendingStepsMax = 3;
 
     private SnapshotLoad? _restore;
 
@@ -45,7 +41,7 @@ internal sealed class SnapshotInstaller(
         if (self.HasStateOnDisk)
         {
             _openOpId = identities.NextNumber();
-            apply.Submit(new SnapshotOp(_openOpId, SnapshotOpKind.Open));
+            applier.Queue.Submit(new SnapshotOp(_openOpId, SnapshotOpKind.Open));
         }
         else
         {
@@ -56,20 +52,18 @@ internal sealed class SnapshotInstaller(
     /// <summary>Begins to restore the stored snapshot.</summary>
     public void Begin()
     {
-        _restore = new SnapshotLoad(identities.NextNumber(), store.Current!.Value);
-        apply.Submit(new SnapshotOp(_restore.Number, SnapshotOpKind.BeginRestore));
+        _restore = new(store, identities, applier.Queue, self.HasConsensus ? RestoreReason.Leader : RestoreReason.Start);
+        _restore.Begin();
     }
 
     /// <summary>Whether the store has read a chunk for this restore, and not for another server.</summary>
-    public bool OwnsRead(ulong tag) => _restore?.ReadTag == tag;
+    public bool OwnsRead(ulong tag) => _restore?.OwnsRead(tag) == true;
 
     /// <summary>Passes a chunk that the store has read to the state machine.</summary>
     public void HandleChunk(ReadOnlyMemory<byte> chunk, bool isLast, MonoTime now)
     {
         SnapshotLoad restore = _restore!;
-        restore.ReadTag = null;
-        restore.IsAtEnd = isLast;
-        ReadOnlyMemory<byte> content = restore.Consume(chunk[SnapshotFormat.ChunkHeaderBytes..]);
+        ReadOnlyMemory<byte> content = restore.Consume(chunk, isLast);
         if (restore.Manifest is { IsMetadataOnly: true })
         {
             FailMissingState(restore.Snapshot.Last.Index);
@@ -81,13 +75,8 @@ internal sealed class SnapshotInstaller(
         }
         else
         {
-            if (!content.IsEmpty)
-            {
-                restore.PendingSteps++;
-                apply.Submit(new SnapshotOp(restore.Number, SnapshotOpKind.Restore, Buffer: MemoryMarshal.AsMemory(content)));
-            }
-
-            Continue(restore, now);
+            restore.Write(content);
+            EndIfLoaded(restore, now);
         }
     }
 
@@ -188,29 +177,21 @@ internal sealed class SnapshotInstaller(
         }
         else
         {
-            _restore!.PendingSteps--;
-            Continue(_restore, now);
+            _restore!.RecordStep();
+            EndIfLoaded(_restore, now);
         }
     }
 
-    private void Continue(SnapshotLoad restore, MonoTime now)
+    private void EndIfLoaded(SnapshotLoad restore, MonoTime now)
     {
-        if (restore is { IsAtEnd: true, PendingSteps: 0 })
+        if (!restore.IsLoaded)
         {
-            End(restore, now);
+            return;
         }
-        else if (restore is { IsAtEnd: false, ReadTag: null, PendingSteps: < PendingStepsMax })
-        {
-            restore.ReadTag = identities.NextNumber();
-            store.Read(restore.NextChunk++, restore.ReadTag.Value);
-        }
-    }
 
-    private void End(SnapshotLoad restore, MonoTime now)
-    {
         if (restore.Manifest is null)
         {
-            shutdown.Fail($"snapshot of index {restore.Snapshot.Last.Index}: {restore.ManifestError}");
+            shutdown.Fail(restore.ManifestError);
             return;
         }
 
@@ -219,25 +200,20 @@ internal sealed class SnapshotInstaller(
         {
             // Log replication overtook the fetch. Once those entries are applied, the snapshot is equivalent to a local one.
             _restore = null;
-            apply.Submit(new SnapshotOp(restore.Number, SnapshotOpKind.AbandonRestore));
+            restore.Abandon();
             applier.ReportSnapshot(restore.Handle, now);
             return;
         }
 
         _commitOpId = restore.Number;
         _committingThrough = last;
-        apply.Submit(new SnapshotOp(restore.Number, SnapshotOpKind.CommitRestore, last)
-        {
-            Checkpoint = new(self.Disk, restore.Snapshot.Cluster, restore.Snapshot.Last, restore.Manifest),
-            Reason = self.HasConsensus ? RestoreReason.Leader : RestoreReason.Start,
-        });
+        restore.Commit(self.Disk);
         if (self.HasConsensus)
         {
             Install(restore, now);
         }
     }
 
-    // Everything submitted from here on is applied after the state machine has switched to the snapshot.
     private void Install(SnapshotLoad restore, MonoTime now)
     {
         LogIndex last = restore.Snapshot.Last.Index;

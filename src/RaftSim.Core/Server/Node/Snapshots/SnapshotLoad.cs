@@ -1,46 +1,51 @@
+using System.Runtime.InteropServices;
 using RaftSim.Storage;
 using RaftSim.Wire;
 
 namespace RaftSim.Server;
 
-/// <summary>A stored snapshot that is being restored into the state machine, chunk by chunk.</summary>
-/// <param name="number">Identifies its operations in the apply stage.</param>
-/// <param name="snapshot">The snapshot.</param>
-internal sealed class SnapshotLoad(ulong number, in StoredSnapshot snapshot)
+/// <summary>Reads the stored snapshot chunk by chunk, and passes its content to the state machine.</summary>
+internal sealed class SnapshotLoad(SnapshotStore store, IdGenerator identities, ApplyQueue queue, RestoreReason reason)
 {
+    // The next chunks are read while the state machine loads one.
+    private const int PendingStepsMax = 3;
+
     private readonly SnapshotPrefix _prefix = new();
+    private ulong _nextChunk;
+    private ulong? _readTag;
+    private int _pendingSteps;
+    private bool _isAtEnd;
 
-    public ulong Number { get; } = number;
+    /// <summary>Identifies its steps in the apply stage.</summary>
+    public ulong Number { get; } = identities.NextNumber();
 
-    public StoredSnapshot Snapshot { get; } = snapshot;
+    public StoredSnapshot Snapshot { get; } = store.Current!.Value;
 
     /// <summary>Why the manifest is missing.</summary>
-    public string ManifestError => _prefix.Error ?? SnapshotPrefix.TruncatedError;
+    public string ManifestError => $"snapshot of index {Snapshot.Last.Index}: {_prefix.Error ?? SnapshotPrefix.TruncatedError}";
 
     /// <summary>The manifest at the beginning of the snapshot, once it has been read.</summary>
     public SnapshotManifest? Manifest { get; private set; }
 
-    /// <summary>The next chunk to read.</summary>
-    public ulong NextChunk { get; set; }
-
-    /// <summary>The tag of the pending chunk read; <see langword="null"/> while no chunk is being read.</summary>
-    public ulong? ReadTag { get; set; }
-
-    /// <summary>The steps that the apply stage has not finished. The first one begins the restore.</summary>
-    public int PendingSteps { get; set; } = 1;
-
-    /// <summary>Whether the final chunk has been read.</summary>
-    public bool IsAtEnd { get; set; }
+    /// <summary>Whether the state machine has all of the content, so that it can be committed or abandoned.</summary>
+    public bool IsLoaded => _isAtEnd && _pendingSteps == 0;
 
     /// <summary>The bytes of content so far.</summary>
     public long Length { get; private set; }
 
-    public SnapshotHandle Handle =>
-        new(Snapshot.Last, Manifest!.ConfigurationIndex, Manifest.Configuration, Length);
+    public SnapshotHandle Handle => new(Snapshot.Last, Manifest!.ConfigurationIndex, Manifest.Configuration, Length);
 
-    /// <summary>Consumes the manifest's bytes from a chunk's content, and returns the rest for the state machine.</summary>
-    public ReadOnlyMemory<byte> Consume(ReadOnlyMemory<byte> content)
+    public void Begin() => Submit(Step(SnapshotOpKind.BeginRestore));
+
+    /// <summary>Whether the store has read a chunk for this load, and not for another server.</summary>
+    public bool OwnsRead(ulong tag) => _readTag == tag;
+
+    /// <summary>Consumes the manifest's bytes from a chunk that the store has read, and returns the rest.</summary>
+    public ReadOnlyMemory<byte> Consume(ReadOnlyMemory<byte> chunk, bool isLast)
     {
+        ReadOnlyMemory<byte> content = chunk[SnapshotFormat.ChunkHeaderBytes..];
+        _readTag = null;
+        _isAtEnd = isLast;
         Length += content.Length;
         content = content[_prefix.Consume(content.Span)..];
         if (Manifest is null && _prefix.IsComplete)
@@ -49,5 +54,48 @@ internal sealed class SnapshotLoad(ulong number, in StoredSnapshot snapshot)
         }
 
         return content;
+    }
+
+    /// <summary>Passes that rest to the state machine.</summary>
+    public void Write(ReadOnlyMemory<byte> content)
+    {
+        if (!content.IsEmpty)
+        {
+            Submit(Step(SnapshotOpKind.Restore) with { Buffer = MemoryMarshal.AsMemory(content) });
+        }
+
+        ReadIfNeeded();
+    }
+
+    /// <summary>Records that the state machine has finished a step of <see cref="Begin"/> or <see cref="Write"/>.</summary>
+    public void RecordStep()
+    {
+        _pendingSteps--;
+        ReadIfNeeded();
+    }
+
+    /// <summary>Replaces the state. Everything that is submitted from here on finds the new one.</summary>
+    public void Commit(DiskId disk) => queue.Submit(Step(SnapshotOpKind.CommitRestore) with
+    {
+        Through = Snapshot.Last.Index, Checkpoint = new(disk, Snapshot.Cluster, Snapshot.Last, Manifest!),
+    });
+
+    public void Abandon() => queue.Submit(Step(SnapshotOpKind.AbandonRestore));
+
+    private SnapshotOp Step(SnapshotOpKind kind) => new(Number, kind) { Reason = reason };
+
+    private void Submit(in SnapshotOp op)
+    {
+        _pendingSteps++;
+        queue.Submit(op);
+    }
+
+    private void ReadIfNeeded()
+    {
+        if (!_isAtEnd && _readTag is null && _pendingSteps < PendingStepsMax)
+        {
+            _readTag = identities.NextNumber();
+            store.Read(_nextChunk++, _readTag.Value);
+        }
     }
 }

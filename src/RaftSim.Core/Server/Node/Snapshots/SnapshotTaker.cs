@@ -7,7 +7,7 @@ namespace RaftSim.Server;
 /// read and written chunk by chunk while the server continues its work.
 /// </summary>
 internal sealed class SnapshotTaker(
-    ThisServer self, Reporter events, IdGenerator identities, Applier applier, IApplyStage apply, SnapshotStore store,
+    ThisServer self, Reporter events, IdGenerator identities, Applier applier, SnapshotStore store,
     SnapshotSchedule schedule)
 {
     // The backoff after a failed attempt, so that a full disk is not retried on every command.
@@ -68,7 +68,7 @@ internal sealed class SnapshotTaker(
 
     /// <summary>Whether a snapshot can be begun. One from an unchecked replay would make a changed state permanent.</summary>
     public bool CanBegin(MonoTime now) =>
-        IsIdle(now) && !_isUnsupported && !applier.Gate.IsBlocked && applier.Restores.Current is null
+        IsIdle(now) && !_isUnsupported && !applier.Queue.IsBlocked && applier.Restores.Current is null
         && applier.Submitted >= self.ReplayCheckIndex;
 
     /// <summary>Whether a metadata-only snapshot can be begun. It does not involve the state machine.</summary>
@@ -113,7 +113,7 @@ internal sealed class SnapshotTaker(
     public void Finish(MonoTime now)
     {
         SnapshotInProgress snapshot = _current!;
-        apply.Submit(new SnapshotOp(snapshot.Number, SnapshotOpKind.Release));
+        applier.Queue.Submit(new SnapshotOp(snapshot.Number, SnapshotOpKind.Release));
         _current = null;
         _isCorrupt = false;
         Failure = null;
@@ -145,7 +145,7 @@ internal sealed class SnapshotTaker(
     /// <summary>Aborts the snapshot in progress.</summary>
     public void Abort()
     {
-        apply.Submit(new SnapshotOp(_current!.Number, SnapshotOpKind.Release));
+        applier.Queue.Submit(new SnapshotOp(_current!.Number, SnapshotOpKind.Release));
         if (_current.IsCaptured)
         {
             store.Abandon();
@@ -167,7 +167,7 @@ internal sealed class SnapshotTaker(
             applier.CaptureManifest(handle));
         _attempted = (self.Raft.SnapshotEnd.Index, UnsavedBytes);
         applier.RecordSnapshotStarted();
-        apply.Submit(new SnapshotOp(_current.Number, SnapshotOpKind.Capture, applier.Submitted));
+        applier.Queue.Submit(new SnapshotOp(_current.Number, SnapshotOpKind.Capture, applier.Submitted));
     }
 
     private void HandleStep(SnapshotInProgress snapshot, SnapshotOpResult result, MonoTime now)
@@ -188,7 +188,7 @@ internal sealed class SnapshotTaker(
         else if (result.Kind == SnapshotOpKind.Capture)
         {
             LatestCaptured = snapshot.Number;
-            snapshot.AddSkips(self.UndoesCommands ? self.Skips.Agreed : []);
+            snapshot.AddSkips(self.Skips.Agreed);
             Write(snapshot, result.Checksum);
         }
         else
@@ -213,7 +213,7 @@ internal sealed class SnapshotTaker(
         }
         else
         {
-            apply.Submit(new SnapshotOp(snapshot.Number, SnapshotOpKind.Read, Buffer: buffer));
+            applier.Queue.Submit(new SnapshotOp(snapshot.Number, SnapshotOpKind.Read, Buffer: buffer));
         }
     }
 }

@@ -25,11 +25,10 @@ internal sealed class Snapshots
     private readonly SnapshotInstaller _installer;
     private readonly Checkpoints _checkpoints;
     private readonly LogCompactor _compactor;
-    private readonly StateRebuilder _rebuilder;
 
     public Snapshots(
         ThisServer self, Reporter events, IdGenerator identities, ServerOutbox outbox, ClientRequests clients, Shutdown shutdown,
-        DurableLog log, Applier applier, IApplyStage apply, IDisk disk)
+        DurableLog log, Applier applier, IDisk disk)
     {
         _self = self;
         _events = events;
@@ -37,14 +36,14 @@ internal sealed class Snapshots
         _log = log;
         _store = new SnapshotStore(disk);
         SnapshotSchedule schedule = new(self, _store);
-        _taker = new SnapshotTaker(self, events, identities, applier, apply, _store, schedule);
-        _checkpoints = new Checkpoints(self, identities, shutdown, applier, apply);
-        _installer = new SnapshotInstaller(self, events, identities, shutdown, applier, apply, _store, _checkpoints);
+        _taker = new SnapshotTaker(self, events, identities, applier, _store, schedule);
+        _checkpoints = new Checkpoints(self, identities, shutdown, applier);
+        _installer = new SnapshotInstaller(self, events, identities, shutdown, applier, _store, _checkpoints);
         Fetcher = new SnapshotFetcher(self, events, outbox, _store);
         Sender = new SnapshotSender(self, identities, outbox, _store, schedule);
-        Exports = new SnapshotExports(self, identities, clients, applier, apply, _checkpoints);
+        Exports = new SnapshotExports(self, identities, clients, applier, _checkpoints);
         _compactor = new LogCompactor(self, events, applier, _checkpoints, _taker, Sender, schedule, _store);
-        _rebuilder = new StateRebuilder(self, identities, shutdown, applier.Gate, _store, _taker);
+        Rebuilder = new StateRebuilder(self, identities, shutdown, applier.Queue, _store, _taker);
     }
 
     public SnapshotFetcher Fetcher { get; }
@@ -52,6 +51,8 @@ internal sealed class Snapshots
     public SnapshotSender Sender { get; }
 
     public SnapshotExports Exports { get; }
+
+    public StateRebuilder Rebuilder { get; }
 
     /// <summary>The cluster of the recovered state; none if there is no such state.</summary>
     public ClusterId StoredCluster => _installer.RecoveredCluster;
@@ -82,9 +83,9 @@ internal sealed class Snapshots
     public void RunDueWork(MonoTime now)
     {
         Exports.Expire(now);
-        if (_rebuilder.IsRebuilding && !_self.IsFailed)
+        if (Rebuilder.IsRebuilding && !_self.IsFailed)
         {
-            _rebuilder.Advance();
+            Rebuilder.Advance();
         }
 
         bool isStoreFree = !_self.IsFailed && !Fetcher.IsFetching && !_installer.IsRestoring;
@@ -117,7 +118,7 @@ internal sealed class Snapshots
         }
 
         Fetcher.Abort();
-        _rebuilder.Begin(failure);
+        Rebuilder.Begin(failure);
         return null;
     }
 
@@ -127,7 +128,7 @@ internal sealed class Snapshots
     /// <summary>Handles the leader's offer of its snapshot.</summary>
     public void HandleOffer(in SnapshotOffer offer, MonoTime now)
     {
-        if (_installer.IsRestoring || _rebuilder.IsRebuilding || !Fetcher.ShouldFetch(offer, now))
+        if (_installer.IsRestoring || Rebuilder.IsRebuilding || !Fetcher.ShouldFetch(offer, now))
         {
             return;
         }
@@ -145,7 +146,7 @@ internal sealed class Snapshots
     public void HandleStep(ulong number, SnapshotOpResult result, MonoTime now)
     {
         if (!_taker.TryHandleStep(number, result, now) && !_installer.TryHandleStep(number, result, now)
-            && !_checkpoints.TryHandleStep(number, result) && !_rebuilder.TryHandleStep(number, result))
+            && !_checkpoints.TryHandleStep(number, result) && !Rebuilder.TryHandleStep(number, result))
         {
             Exports.HandleStep(number, result);
         }
@@ -192,13 +193,13 @@ internal sealed class Snapshots
             case SnapshotStoreEventKind.Read when _installer.OwnsRead(storeEvent.Tag):
                 _installer.HandleChunk(storeEvent.Chunk, storeEvent.IsLast, now);
                 break;
-            case SnapshotStoreEventKind.Read when _rebuilder.OwnsRead(storeEvent.Tag):
-                _rebuilder.HandleChunk(storeEvent.Chunk, storeEvent.IsLast);
+            case SnapshotStoreEventKind.Read when Rebuilder.OwnsRead(storeEvent.Tag):
+                Rebuilder.HandleChunk(storeEvent.Chunk, storeEvent.IsLast);
                 break;
             case SnapshotStoreEventKind.Read:
                 Sender.SendChunk(storeEvent.Tag, storeEvent.Chunk);
                 break;
-            case SnapshotStoreEventKind.Corrupt when !_installer.OwnsRead(storeEvent.Tag) && !_rebuilder.OwnsRead(storeEvent.Tag):
+            case SnapshotStoreEventKind.Corrupt when !_installer.OwnsRead(storeEvent.Tag) && !Rebuilder.OwnsRead(storeEvent.Tag):
                 // The state itself is intact.
                 Sender.SendChunk(storeEvent.Tag, default);
                 Sender.StopServing();

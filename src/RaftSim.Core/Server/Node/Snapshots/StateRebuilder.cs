@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using RaftSim.Storage;
 using RaftSim.Wire;
 
@@ -9,25 +8,24 @@ namespace RaftSim.Server;
 //    fetched or captured until it ends.
 // 2. An entry is replayed with another time, index or session than it had. The entries pass through a ReplicatedState of their
 //    own, which starts from the same snapshot.
-// 3. A result or an event is published twice. The apply stage drops those of the replay.
+// 3. A result or an event is published twice. The executor drops those of the replay.
 
 /// <summary>
 /// Undoes a failed command as a restart would: restores the stored snapshot, and applies the log up to that command again. Both
 /// are read from the disk, piece by piece.
 /// </summary>
 internal sealed class StateRebuilder(
-    ThisServer self, IdGenerator identities, Shutdown shutdown, SkipGate gate, SnapshotStore store, SnapshotTaker taker)
+    ThisServer self, IdGenerator identities, Shutdown shutdown, ApplyQueue queue, SnapshotStore store, SnapshotTaker taker)
 {
     private const int ReplayBatchMax = 1_000;
 
-    // The next pieces are read while the state machine works on one.
-    private const int PendingStepsMax = 3;
+    // The next entries are read while the state machine replays some.
+    private const int PendingReplaysMax = 3;
 
     private readonly WireDecoder _decoder = new();
     private ApplyFailure? _failure;
     private Phase _phase;
-    private ulong _number;
-    private int _pendingSteps;
+    private int _pendingReplays;
     private SnapshotLoad? _restore;
     private ReplicatedState _replicated = new();
     private LogIndex _replayed;
@@ -43,111 +41,109 @@ internal sealed class StateRebuilder(
 
     public bool IsRebuilding => _phase != Phase.Idle;
 
-    /// <summary>Begins to rebuild the state before a command. The gate must be suspended.</summary>
+    /// <summary>Begins to rebuild the state before a failed command.</summary>
     public void Begin(ApplyFailure failure)
     {
         _failure = failure;
         _phase = Phase.Waiting;
-        _number = identities.NextNumber();
-        Submit(new(_number, SnapshotOpKind.TakeHeld));
     }
 
     /// <summary>Takes the next steps, as far as the disk and the state machine allow.</summary>
     public void Advance()
     {
-        if (_phase == Phase.Waiting && _pendingSteps == 0 && !taker.IsWriting)
+        if (_phase == Phase.Waiting && !taker.IsWriting)
         {
             BeginRestore();
         }
 
-        if (_phase == Phase.Restoring && _pendingSteps < PendingStepsMax && _restore is { ReadTag: null } restore)
-        {
-            restore.ReadTag = identities.NextNumber();
-            store.Read(restore.NextChunk++, restore.ReadTag.Value);
-        }
-
         bool hasEntries = true;
-        while (_phase == Phase.Replaying && _pendingSteps < PendingStepsMax && hasEntries)
+        while (_phase == Phase.Replaying && _pendingReplays < PendingReplaysMax && hasEntries)
         {
             hasEntries = TryReplay();
         }
     }
 
     /// <summary>Whether the store has read a chunk for this rebuild.</summary>
-    public bool OwnsRead(ulong tag) => _restore?.ReadTag == tag;
+    public bool OwnsRead(ulong tag) => _restore?.OwnsRead(tag) == true;
 
     /// <summary>Passes a chunk that the store has read to the state machine.</summary>
     public void HandleChunk(ReadOnlyMemory<byte> chunk, bool isLast)
     {
-        SnapshotLoad restore = _restore!;
-        restore.ReadTag = null;
-        if (restore.Consume(chunk[SnapshotFormat.ChunkHeaderBytes..]) is { IsEmpty: false } content)
-        {
-            Submit(new(_number, SnapshotOpKind.Restore, Buffer: MemoryMarshal.AsMemory(content)));
-        }
-
-        if (isLast)
-        {
-            SnapshotManifest manifest = restore.Manifest ?? throw new InvariantException(restore.ManifestError);
-            StoredSnapshot snapshot = restore.Snapshot;
-            _restore = null;
-            _replicated.Cluster.Restore(manifest);
-            _replayed = snapshot.Last.Index;
-            _phase = Phase.Replaying;
-            Submit(new(_number, SnapshotOpKind.CommitRestore, _replayed)
-            {
-                Checkpoint = new(self.Disk, snapshot.Cluster, snapshot.Last, manifest), Reason = RestoreReason.Undo,
-            });
-        }
+        _restore!.Write(_restore.Consume(chunk, isLast));
+        CommitIfLoaded(_restore);
     }
 
     /// <summary>Handles the completion of a step in the apply stage; false if it belongs to something else.</summary>
     public bool TryHandleStep(ulong number, SnapshotOpResult result)
     {
-        if (!IsRebuilding || number != _number)
+        if (_restore is not { } restore || number != restore.Number)
         {
             return false;
         }
 
-        _pendingSteps--;
         if (result.Error.Length > 0)
         {
-            shutdown.Fail($"{_failure!.Problem}; the state before that command cannot be rebuilt: {result.Error}. A restore "
-                + "must replace the whole state, and Apply must be deterministic. Start the server again");
+            Fail(result.Error);
         }
-        else if (result.Held is { } held)
+        else if (result.Kind == SnapshotOpKind.CommitRestore)
         {
-            gate.PutBack(held);
+            _restore = null;
+            _phase = Phase.Replaying;
         }
-        else if (result.Kind == SnapshotOpKind.EndReplay)
+        else
         {
-            _phase = Phase.Idle;
-            gate.Resume();
+            restore.RecordStep();
+            CommitIfLoaded(restore);
         }
 
         return true;
     }
 
+    /// <summary>Handles the end of a <see cref="ReplayJob"/>.</summary>
+    public void HandleReplayed(string error)
+    {
+        _pendingReplays--;
+        if (error.Length > 0)
+        {
+            Fail(error);
+        }
+        else if (_phase == Phase.Ending && _pendingReplays == 0)
+        {
+            _phase = Phase.Idle;
+            queue.EndUndo();
+        }
+    }
+
     private void BeginRestore()
     {
-        // The release of the server's own snapshot may be queued behind the failed command, but must precede a restore.
+        // The release of the server's own snapshot may be held behind the failed command, but must precede a restore.
         if (taker.LatestCaptured is ulong captured)
         {
-            gate.Stage.Submit(new SnapshotOp(captured, SnapshotOpKind.Release));
+            queue.Submit(new SnapshotOp(captured, SnapshotOpKind.Release) { Reason = RestoreReason.Undo });
         }
 
         _replicated = new();
         _replayed = LogIndex.Zero;
-        if (store.Current is { } snapshot)
+        if (store.Current is null)
         {
-            _phase = Phase.Restoring;
-            _restore = new(_number, snapshot);
-            Submit(new(_number, SnapshotOpKind.BeginRestore));
+            _phase = Phase.Replaying;
+            Submit(new(default, RestoresInitialState: true, IsLast: false));
         }
         else
         {
-            _phase = Phase.Replaying;
-            Submit(new(_number, SnapshotOpKind.RestoreInitial) { Reason = RestoreReason.Undo });
+            _phase = Phase.Restoring;
+            _restore = new(store, identities, queue, RestoreReason.Undo);
+            _restore.Begin();
+        }
+    }
+
+    private void CommitIfLoaded(SnapshotLoad restore)
+    {
+        if (restore.IsLoaded)
+        {
+            _replicated.Cluster.Restore(restore.Manifest ?? throw new InvariantException(restore.ManifestError));
+            _replayed = restore.Snapshot.Last.Index;
+            restore.Commit(self.Disk);
         }
     }
 
@@ -183,12 +179,7 @@ internal sealed class StateRebuilder(
             _phase = Phase.Ending;
         }
 
-        Submit(new(_number, SnapshotOpKind.Replay) { Entries = gate.WithSkips(batch.ToArray()) });
-        if (_phase == Phase.Ending)
-        {
-            Submit(new(_number, SnapshotOpKind.EndReplay));
-        }
-
+        Submit(new(Skip.Tag(batch.ToArray(), self.Skips.Agreed), RestoresInitialState: false, IsLast: _phase == Phase.Ending));
         return true;
     }
 
@@ -200,9 +191,13 @@ internal sealed class StateRebuilder(
         }
     }
 
-    private void Submit(in SnapshotOp op)
+    private void Submit(ReplayJob job)
     {
-        _pendingSteps++;
-        gate.Stage.Submit(op);
+        _pendingReplays++;
+        queue.Submit(job);
     }
+
+    private void Fail(string error) => shutdown.Fail(
+        $"{_failure!.Problem}; the state before that command cannot be rebuilt: {error}. A restore must replace the whole "
+        + "state, and Apply must be deterministic. Start the server again");
 }

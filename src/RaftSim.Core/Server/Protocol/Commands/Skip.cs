@@ -105,6 +105,33 @@ internal readonly record struct Skip(LogIndex Index, uint Checksum, TimeSpan? Wa
         return wakeAt;
     }
 
+    /// <summary>Returns consecutive entries with those of the agreed skips that may concern them.</summary>
+    public static ReadOnlyMemory<AppliedEntry> Tag(ReadOnlyMemory<AppliedEntry> entries, Skip[] agreed)
+    {
+        foreach (Skip skip in agreed)
+        {
+            if (!entries.IsEmpty && skip.Concerns(entries.Span[0].Index))
+            {
+                return CopyWith(entries, agreed);
+            }
+        }
+
+        return entries;
+    }
+
+    public bool MatchesAny(ReadOnlySpan<AppliedEntry> entries)
+    {
+        foreach (ref readonly AppliedEntry entry in entries)
+        {
+            if (Matches(entry))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     public bool Matches(in AppliedEntry entry) => Index == entry.Index && this == Of(entry, WakeAt);
 
     public bool Equals(Skip other) => Index == other.Index && Checksum == other.Checksum && WakeAt == other.WakeAt;
@@ -116,4 +143,14 @@ internal readonly record struct Skip(LogIndex Index, uint Checksum, TimeSpan? Wa
         string wakeSuffix = WakeAt is { } wakeAt ? FormattableString.Invariant($"-{unchecked((ulong)wakeAt.Ticks)}") : "";
         return FormattableString.Invariant($"{Index.Value}-{Checksum:x8}{wakeSuffix}");
     }
+
+    // A separate method, so that nothing is allocated unless a skip concerns the entries.
+    private static AppliedEntry[] CopyWith(ReadOnlyMemory<AppliedEntry> entries, Skip[] agreed)
+    {
+        Skip[] skips = Array.FindAll(agreed, skip => skip.Concerns(entries.Span[0].Index));
+        return Array.ConvertAll(entries.ToArray(), entry => entry with { Skips = skips });
+    }
+
+    // An error names the earlier skips of the operator, too.
+    private bool Concerns(LogIndex first) => !IsAutomatic || Index >= first;
 }

@@ -10,8 +10,12 @@ internal readonly record struct ApplyActivity(LogIndex Entry, bool IsLoading)
 
     public static ApplyActivity Of(in AppliedEntry entry) => new(entry.Index, entry.Restore is not null);
 
-    public static ApplyActivity Of(in SnapshotOp op) => new(
-        LogIndex.Zero,
-        op.Kind is SnapshotOpKind.BeginRestore or SnapshotOpKind.Restore or SnapshotOpKind.CommitRestore
-            or SnapshotOpKind.RestoreInitial or SnapshotOpKind.Replay);
+    /// <summary>Returns the activity with which a job begins.</summary>
+    public static ApplyActivity Of(ApplyJob job) => job switch
+    {
+        EntriesJob { Entries.IsEmpty: false } batch => Of(batch.Entries.Span[0]),
+        ReplayJob or SnapshotJob { Op.Kind: SnapshotOpKind.BeginRestore or SnapshotOpKind.Restore or SnapshotOpKind.CommitRestore }
+            => new(LogIndex.Zero, IsLoading: true),
+        _ => default,
+    };
 }

@@ -3,118 +3,93 @@ using System.Buffers;
 namespace RaftSim.Server;
 
 /// <summary>
-/// The apply stage's part in undoing a command for which Apply has thrown. It holds all later work, and executes the steps of
-/// the <see cref="StateRebuilder"/>. Used on the thread that applies commands.
+/// The executor's part in undoing a failed command: it keeps the initial state, and replays the entries that the server reads
+/// from its log.
 /// </summary>
-internal sealed class CommandUndo(SessionMachine machine)
+internal sealed class CommandUndo(StateMachineRunner runner)
 {
     /// <summary>The size up to which the state of a new state machine is kept, for a server without a snapshot.</summary>
     public const int InitialStateBytesMax = 1 << 20;
 
-    // The work that has arrived since the failure, as calls that submit it again. Null while the stage works.
-    private List<Action<IApplyStage>>? _held;
+    private readonly SessionMachine _machine = runner.Machine;
     private byte[]? _initialState;
     private bool _hasBegun;
     private RunningChecksum _checksumBefore;
 
     /// <summary>Why no command of this kind of state machine can be undone; <see langword="null"/> if they can.</summary>
     public string? Obstacle { get; private set; } =
-        machine.Inner is IDiskStateMachine ? $"the changes of an {nameof(IDiskStateMachine)} cannot be undone" : null;
+        runner.Machine.Inner is IDiskStateMachine ? $"the changes of an {nameof(IDiskStateMachine)} cannot be undone" : null;
 
-    /// <summary>Whether the state machine is of a kind whose commands can throw, and may then be undone.</summary>
-    public bool IsPossible => machine.Inner is not (IDiskStateMachine or NoStateMachine);
-
-    public bool HasInitialState => _initialState is not null;
-
-    /// <summary>Whether work must be passed to one of the Hold methods, instead of being executed.</summary>
-    public bool IsHolding => _held is not null;
+    /// <summary>Whether a state machine is of a kind whose commands can throw, and may then be undone.</summary>
+    public static bool IsPossibleFor(IStateMachine? machine) => machine is not (null or IDiskStateMachine or NoStateMachine);
 
     /// <summary>Saves the initial state before the first entry, unless a snapshot has replaced it.</summary>
     public void BeforeApply()
     {
-        if (!_hasBegun && IsPossible)
+        if (!_hasBegun && IsPossibleFor(_machine.Inner))
         {
             _hasBegun = true;
             SaveInitialState();
         }
     }
 
-    /// <summary>Records that the state comes from a stored snapshot.</summary>
-    public void RecordRestored()
+    /// <summary>Records a step that was executed. Once a snapshot has replaced the state, every undo begins with one.</summary>
+    public void Record(in SnapshotOp op)
     {
-        _hasBegun = true;
-        _initialState = null;
-    }
-
-    /// <summary>Begins to hold work, because the state is half changed.</summary>
-    public void Suspend()
-    {
-        _held = [];
-        _checksumBefore = machine.Checksums.Running;
-        machine.BeginUndo();
-    }
-
-    public void Hold(ReadOnlyMemory<AppliedEntry> entries, LogIndex through) =>
-        _held!.Add(stage => stage.Submit(entries, through));
-
-    public void Hold(ulong number, QueryRequest query) => _held!.Add(stage => stage.Query(number, query));
-
-    /// <summary>Holds a step, unless it does not depend on the current state. Returns whether it did.</summary>
-    public bool TryHold(SnapshotOp op)
-    {
-        if (_held is null || op.Kind is SnapshotOpKind.Read or SnapshotOpKind.TakeHeld)
+        if (op.Kind == SnapshotOpKind.CommitRestore)
         {
-            return false;
+            _hasBegun = true;
+            _initialState = null;
+        }
+    }
+
+    /// <summary>Prepares the half-changed state for a restore, and returns what to report.</summary>
+    public ApplyFailure Begin(ApplyFailure failure)
+    {
+        _checksumBefore = _machine.Checksums.Running;
+        _machine.BeginUndo();
+        runner.EndOperatorRestore();
+        return failure with { HasInitialState = _initialState is not null };
+    }
+
+    /// <summary>Executes a part of the replay. Returns why the state cannot be rebuilt, or an empty string.</summary>
+    public string Replay(ReplayJob job)
+    {
+        try
+        {
+            if (job.RestoresInitialState)
+            {
+                using ISnapshotSink sink = _machine.BeginRestore();
+                sink.Write(_initialState);
+                _machine.Commit(sink, new(0, SnapshotOpKind.CommitRestore) { Reason = RestoreReason.Undo });
+            }
+
+            foreach (ref readonly AppliedEntry entry in job.Entries.Span)
+            {
+                runner.Apply(entry);
+            }
+        }
+        catch (Exception e) when (runner.IsFailure(e))
+        {
+            return StateMachineRunner.DescribeFailure(e);
         }
 
-        _held.Add(stage => stage.Submit(op));
-        return true;
-    }
-
-    /// <summary>Executes a step of rebuilding the state.</summary>
-    public SnapshotOpResult Step(in SnapshotOp op, StateMachineRunner runner)
-    {
-        switch (op.Kind)
-        {
-            case SnapshotOpKind.TakeHeld:
-                SnapshotOpResult result = new(op.Kind) { Held = _held };
-                _held = null;
-                return result;
-            case SnapshotOpKind.RestoreInitial:
-                using (ISnapshotSink sink = machine.BeginRestore())
-                {
-                    sink.Write(_initialState);
-                    machine.Commit(sink, op);
-                }
-
-                break;
-            case SnapshotOpKind.Replay:
-                foreach (ref readonly AppliedEntry entry in op.Entries.Span)
-                {
-                    runner.Apply(entry);
-                }
-
-                break;
-            default:
-                machine.Checksums.IsPaused = false;
-                return new(op.Kind, Error: HasOtherResults() ? "the commands before it have returned other results" : "");
-        }
-
-        return new(op.Kind);
+        _machine.Checksums.IsPaused = !job.IsLast;
+        return job.IsLast && HasOtherResults() ? "the commands before it have returned other results" : "";
     }
 
     // This finds a state machine whose restore keeps a part of the former state.
     private bool HasOtherResults() =>
-        machine.Checksums.Running.Since == _checksumBefore.Since && machine.Checksums.Running.Sum != _checksumBefore.Sum;
+        _machine.Checksums.Running.Since == _checksumBefore.Since && _machine.Checksums.Running.Sum != _checksumBefore.Sum;
 
     private void SaveInitialState()
     {
         try
         {
-            using ISnapshotSource? source = machine.Capture();
+            using ISnapshotSource? source = _machine.Capture();
             if (source is null)
             {
-                Obstacle = $"{machine.Inner.GetType().Name} does not support snapshots";
+                Obstacle = $"{_machine.Inner.GetType().Name} does not support snapshots";
                 return;
             }
 

@@ -40,18 +40,6 @@ internal enum SnapshotOpKind : byte
 
     /// <summary>Persists an on-disk state, and reports its durable index.</summary>
     Persist,
-
-    /// <summary>Returns the work that was held since a command failed. The steps of a rebuild follow.</summary>
-    TakeHeld,
-
-    /// <summary>Replaces the state with the one that the state machine had before its first entry.</summary>
-    RestoreInitial,
-
-    /// <summary>Applies <see cref="SnapshotOp.Entries"/> again, and drops their results and events.</summary>
-    Replay,
-
-    /// <summary>Ends a rebuild. Reports an error if the replay has had other results than the first run.</summary>
-    EndReplay,
 }
 
 /// <summary>One step of taking or restoring a snapshot of the user's state machine.</summary>
@@ -71,11 +59,16 @@ internal readonly record struct SnapshotOp(
     /// <summary>For CommitRestore: the <see cref="SnapshotManifest.StateTypes"/> of the snapshot.</summary>
     internal string StateTypes { get => field ?? Checkpoint?.Manifest.StateTypes ?? ""; init; }
 
-    /// <summary>For CommitRestore: why the state is replaced.</summary>
+    /// <summary>For the steps of a restore: why the state is replaced.</summary>
     internal RestoreReason Reason { get; init; }
 
-    /// <summary>For Replay: the entries.</summary>
-    internal ReadOnlyMemory<AppliedEntry> Entries { get; init; }
+    /// <summary>
+    /// Returns the last entry of the state that this step has loaded; <see langword="null"/> for another step, or for an undo.
+    /// </summary>
+    public LogIndex? FindRestoredIndex(SnapshotOpResult result) =>
+        Kind is SnapshotOpKind.CommitRestore or SnapshotOpKind.Open && Reason != RestoreReason.Undo && result.Error.Length == 0
+            ? result.Checkpoint?.Last.Index ?? Through
+            : null;
 
     /// <summary>
     /// Fills the buffer from a state, as Read requires. Returns the number of bytes, which is lower than the size of
@@ -119,7 +112,4 @@ internal sealed record SnapshotOpResult(SnapshotOpKind Kind, int Length = 0, str
 
     /// <summary>For Persist: the latest index that is durable, including the restore index offset.</summary>
     internal LogIndex DurableIndex { get; init; }
-
-    /// <summary>For TakeHeld: the calls that submit the held work again, in order.</summary>
-    internal IReadOnlyList<Action<IApplyStage>>? Held { get; init; }
 }

@@ -4,9 +4,8 @@ using RaftSim.Wire;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Runs a state machine for an <see cref="IApplyStage"/>: it applies committed commands, executes queries, and runs the steps of
-/// taking and restoring snapshots. All engines and the simulator share it, so that an exception in a state machine has the same
-/// consequences everywhere. It is synchronous: the caller chooses the time and the thread.
+/// Calls a state machine for an <see cref="ApplyExecutor"/>, or for a replica in a test: it applies one entry, executes one query
+/// or runs one step of a snapshot, and turns the exceptions of the state machine into errors.
 /// </summary>
 /// <remarks>
 /// Not thread-safe, with one exception: <see cref="SnapshotOpKind.Read"/> may run on another thread, in parallel with
@@ -39,20 +38,20 @@ internal sealed class StateMachineRunner(SessionMachine machine, Func<Exception,
     /// <summary>Syncs that directory (fsync), so that its entries are durable.</summary>
     internal Action<string>? SyncDirectory { get; set; }
 
-    /// <summary>Undoes failed commands; <see langword="null"/> if every exception in Apply is to stop the server.</summary>
-    internal CommandUndo? Undo { get; set; }
+    public SessionMachine Machine => machine;
 
-    /// <inheritdoc cref="ReplayCheck.HasFailed"/>
-    internal bool HasReplayFailed => machine.Replay is { HasFailed: true };
+    public static string ProblemOf(in AppliedEntry entry, Exception cause) =>
+        $"the state machine failed at index {entry.Index}: {cause.Message.TrimEnd('.')}";
+
+    public static string DescribeFailure(Exception cause) => $"the state machine failed: {cause.Message}";
 
     /// <summary>
     /// Applies one committed entry. Throws <see cref="InvariantException"/> if the state machine throws: its state is
-    /// then unknown, so the server must stop, unless <see cref="TrySuspend"/> succeeds. It also throws that if the entry ends a
-    /// replay that has changed the state.
+    /// then unknown, so the server must stop, unless it undoes the command. It also throws that, without an inner exception, if
+    /// the entry ends a replay that has changed the state.
     /// </summary>
     public ApplyResult Apply(in AppliedEntry entry)
     {
-        Undo?.BeforeApply();
         ApplyResult result;
         try
         {
@@ -66,31 +65,23 @@ internal sealed class StateMachineRunner(SessionMachine machine, Func<Exception,
         catch (Exception e) when (IsFailure(e))
         {
             string advice = e is PartialCommandException ? "" : AdviceFor(entry);
-            string obstacle = Undo?.Obstacle is { } named && MayFailAlone(entry, e) ? ApplyFailure.Explain(named) : "";
-            throw new InvariantException(ProblemOf(entry, e) + obstacle + advice, e);
+            throw new InvariantException(ProblemOf(entry, e) + advice, e);
         }
 
         return machine.Replay?.AfterApply(entry) is { } change ? throw new InvariantException(change) : result;
     }
 
-    /// <summary>
-    /// After <see cref="Apply"/> has failed for the first of some entries: holds them and all later work, and returns what to
-    /// report. Returns <see langword="null"/> if the server must stop.
-    /// </summary>
-    internal ApplyFailure? TrySuspend(ReadOnlyMemory<AppliedEntry> entries, LogIndex through, InvariantException thrown)
-    {
-        AppliedEntry entry = entries.Span[0];
-        if (Undo is not { Obstacle: null } undo || thrown.InnerException is not { } cause || !MayFailAlone(entry, cause))
-        {
-            return null;
-        }
+    /// <summary>After <see cref="Apply"/> has failed: describes the failure, unless it is no property of the command.</summary>
+    internal ApplyFailure? DescribeIfAlone(in AppliedEntry entry, Exception cause) => MayFailAlone(entry, cause)
+        ? new(Skip.Of(entry, wakeAt: null) with { Cause = SkipMap.CauseOf(cause) }, entry.Term, ProblemOf(entry, cause),
+            SkipHint(entry))
+        : null;
 
-        Skip skip = Skip.Of(entry, wakeAt: null) with { Cause = SkipMap.CauseOf(cause) };
-        undo.Suspend();
-        undo.Hold(entries, through);
-        Release(machine.Restore.End());
-        return new(skip, entry.Term, ProblemOf(entry, cause), SkipHint(entry)) { HasInitialState = undo.HasInitialState };
-    }
+    /// <summary>Whether an exception is a failure of the state machine, and no signal to the caller.</summary>
+    internal bool IsFailure(Exception exception) => isSignal is null || !isSignal(exception);
+
+    /// <summary>Releases the parts of an operator's restore that is in progress.</summary>
+    internal void EndOperatorRestore() => Release(machine.Restore.End());
 
     /// <summary>Rejects the restore in progress. Its sink is released immediately, because memory may have run out.</summary>
     internal ApplyResult RejectRestore(LogIndex index, string error)
@@ -143,14 +134,10 @@ internal sealed class StateMachineRunner(SessionMachine machine, Func<Exception,
         }
     }
 
-    /// <inheritdoc cref="Checksummer.Poll"/>
-    internal ChecksumReport PollChecksums(ChecksumPoll poll) => machine.Checksums.Poll(poll);
-
     /// <summary>
-    /// Executes a step of taking or restoring a snapshot. Returns the result to report with
-    /// <see cref="ServerInput.SnapshotStep"/>, including errors of the state machine; <see langword="null"/> for the steps that
-    /// are not reported. Throws <see cref="InvariantException"/> if the state machine fails in one of those, or while it changes
-    /// an on-disk state; the server must then stop.
+    /// Executes a step of taking or restoring a snapshot. Returns the result to report, including errors of the state machine;
+    /// <see langword="null"/> for the steps that are not reported. Throws <see cref="InvariantException"/> if the state machine
+    /// fails in one of those, or while it changes an on-disk state; the server must then stop.
     /// </summary>
     public SnapshotOpResult? CarryOut(in SnapshotOp op)
     {
@@ -239,7 +226,7 @@ internal sealed class StateMachineRunner(SessionMachine machine, Func<Exception,
         finally
         {
             Release(TakeCaptured());
-            Release(machine.Restore.End());
+            EndOperatorRestore();
             foreach (ulong number in _exports.Keys.ToArray())
             {
                 Release(TakeExport(number));
@@ -249,11 +236,7 @@ internal sealed class StateMachineRunner(SessionMachine machine, Func<Exception,
 
     private static QueryResult QueryFailed(Exception cause) => new(null, $"the state machine failed the query: {cause.Message}");
 
-    private static SnapshotOpResult Failed(in SnapshotOp op, Exception cause) =>
-        new(op.Kind, 0, $"the state machine failed: {cause.Message}");
-
-    private static string ProblemOf(in AppliedEntry entry, Exception cause) =>
-        $"the state machine failed at index {entry.Index}: {cause.Message.TrimEnd('.')}";
+    private static SnapshotOpResult Failed(in SnapshotOp op, Exception cause) => new(op.Kind, 0, DescribeFailure(cause));
 
     // A lack of memory is no property of the command, and a command that this build cannot read was accepted by another one.
     private bool MayFailAlone(in AppliedEntry entry, Exception cause) =>
@@ -343,10 +326,7 @@ internal sealed class StateMachineRunner(SessionMachine machine, Func<Exception,
                     machine.Commit(sink, op);
                 }
 
-                Undo?.RecordRestored();
                 return new SnapshotOpResult(op.Kind) { WakeAt = machine.WakeAt };
-            case >= SnapshotOpKind.TakeHeld and <= SnapshotOpKind.EndReplay:
-                return Undo!.Step(op, this);
             case SnapshotOpKind.Open:
                 return machine.Disk!.Open(StateDirectory, SyncDirectory) with { WakeAt = machine.WakeAt };
             case SnapshotOpKind.Persist:
@@ -365,8 +345,6 @@ internal sealed class StateMachineRunner(SessionMachine machine, Func<Exception,
         bool failedVerification = step is { Verb: RestoreVerb.Verify } && exception is InvariantException;
         return isStateIntact && (IsFailure(exception) || failedVerification);
     }
-
-    private bool IsFailure(Exception exception) => isSignal is null || !isSignal(exception);
 
     private ISnapshotSource? TakeExport(ulong number) =>
         _exports.Remove(number, out ISnapshotSource? export) ? export : null;
