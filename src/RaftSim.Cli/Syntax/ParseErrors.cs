@@ -32,11 +32,6 @@ internal static class ParseErrors
             return $"\"{unknown}\": templates are not supported; --json prints all the data";
         }
 
-        if (unknown.Split('=')[0].TrimStart('-') is "single-server")
-        {
-            return $"--single-server {SettingNames.ForSingleServer}";
-        }
-
         string? suggestion = Suggest(unknown, command);
         string name = unknown.Split('=')[0];
         bool hasToken = name.Length < unknown.Length && Suggest(name, [ApiOptions.TokenOption]) is not null;

@@ -68,7 +68,7 @@ internal static class ResponseForms
 
     /// <summary>
     /// Whether a response is that of a stopping Nomad client agent. It drops the request without an error, and reports an empty
-    /// result with the index 0. A real read can have that index, such as an empty list of 0.13.0, but then knows its leader.
+    /// result with the index 0. A real read can have that index, but then knows its leader.
     /// </summary>
     public static bool IsDropped(HttpMethod method, string path, ApiResponse response) =>
         (IsAboutVariables(path) || path.StartsWith("/v1/acl/", StringComparison.Ordinal))

@@ -9,9 +9,6 @@ namespace RaftSim.DotNext;
 /// </summary>
 internal sealed record PeerHeartbeat
 {
-    // Release 0.13.0 relays a member list that is ahead of its log only to a peer that has sent this level.
-    private const ulong ProtocolLevel = 2;
-
     /// <summary>The sender's term if it is the leader; otherwise 0.</summary>
     public Term LeaderTerm { get; init; }
 
@@ -48,7 +45,6 @@ internal sealed record PeerHeartbeat
         Disk = heartbeat.Disk,
         Term = heartbeat.Term,
         LogTerm = term,
-        Round = ProtocolLevel,
         Reject = isDiskStalled,
         Hint = heartbeat.Hint,
     };
@@ -87,7 +83,6 @@ internal sealed record PeerHeartbeat
             _ => [],
         },
         Commit = new((ulong)(Members?.Version ?? 0)),
-        Round = ProtocolLevel,
         Hint = new((ulong)SentAt.Nanos),
     };
 }

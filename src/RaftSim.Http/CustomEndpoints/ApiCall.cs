@@ -237,7 +237,7 @@ public sealed class ApiCall
             (IResult? reply, LogIndex index) = await read(await AuthorizeAsync(isAllowed).ConfigureAwait(false))
                 .ConfigureAwait(false);
 
-            // The client must also see a recovery or a restore. The floor rises then; on 0.13.0, the index may fall instead.
+            // The client must also see a recovery or a restore. The floor rises then.
             index = LogIndex.Max(index, _indexFloor);
             first ??= index;
             if (waitCancel is null || index.Value > minIndex || index < first || waitCancel.IsCancellationRequested)

@@ -17,7 +17,7 @@ internal sealed class HandshakeMessage
     private const int Fields = 4;
     private const int NonceDigits = 32;
 
-    // The fourth field. Release 0.13.0 requires it, but accepts any value, as this one does.
+    // The fourth field. Release 0.14.0 requires it, but accepts any value, as this one does.
     private const string Flag = "1";
 
     private readonly string[] _fields;

@@ -71,10 +71,6 @@ internal sealed class ConfigurationBinding(IConfigurationRoot? root)
             {
                 Set(entry, filled, setting);
             }
-            else if (target is RaftServerOptions && entry.Key.Equals("SingleServer", StringComparison.OrdinalIgnoreCase))
-            {
-                _errors.Add($"{entry.Path} {SettingNames.ForSingleServer}");
-            }
             else
             {
                 // The value is not ours and may be a secret, so it is not shown.

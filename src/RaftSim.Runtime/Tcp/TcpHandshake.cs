@@ -49,7 +49,7 @@ internal static class TcpHandshake
         string[] response = await RequestAsync(channel, Trial, TrialLineBytesMax, cancellation).ConfigureAwait(false);
         string? mismatch = response is ["ok", string disk, string address]
             ? expected.FindMismatch(disk, address)
-            : "it leads to a server that does not tell its identity, such as one of RaftSim 0.13.0 or one that is starting";
+            : "it leads to a server that does not tell its identity, such as one that is starting";
         if (mismatch is not null)
         {
             throw new TcpHandshakeException(mismatch);

@@ -202,7 +202,7 @@ public sealed class IdempotencyKeyTests
     [Theory]
     [InlineData(false, 1, 40)]
     [InlineData(true, 3, 41)]
-    public void Only_a_cluster_that_has_used_a_key_stores_what_the_last_release_refuses(bool isStub, uint before, uint after)
+    public void Only_a_cluster_that_has_used_a_key_stores_what_releases_without_keys_refuse(bool isStub, uint before, uint after)
     {
         ReplicatedState state = new();
         UserCommand plain = new(new byte[] { 7 }) { Id = new(new("s1"), 1, 2), Time = default };

@@ -104,11 +104,15 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
     public AnnouncementOutcome Hear(in Envelope envelope) =>
         Discovery.HandleAnnouncement(envelope, (Announcement)envelope.Message.Body!, Now);
 
-    /// <summary>Passes an announcement to both parts, as the facade does for a server outside the configuration.</summary>
+    /// <summary>
+    /// Passes an announcement to both parts, as the facade does for a server outside the configuration. It confirms the latest
+    /// configuration.
+    /// </summary>
     public void Welcome(in Envelope envelope)
     {
         Assert.Equal(AnnouncementOutcome.FromNonMember, Hear(envelope));
-        Leadership.HandleNonMember(envelope, (Announcement)envelope.Message.Body!, Now);
+        Announcement confirmed = (Announcement)envelope.Message.Body! with { ConfirmedIndex = Self.Raft.ConfigurationIndex };
+        Leadership.HandleNonMember(envelope, confirmed, Now);
         Settle();
     }
 

@@ -40,13 +40,12 @@ public sealed class WireRoundTripTests
         Envelope sent = new EnvelopeSamples(1).Envelope(ServerMessageKind.Announcement);
         Announcement announcement = (Announcement)sent.Message.Body! with
         {
-            InquiringCluster = new(1, 2), RejectionReason = ReasonCode.SameName, SupportsInquiries = true,
+            InquiringCluster = new(1, 2), RejectionReason = ReasonCode.SameName,
         };
         sent = sent with { Message = ServerMessage.Of(announcement) };
         Assert.True(WireCodec.TryDecode(Encode(sent), out Envelope back, out string error), error);
         Assert.Equal(new ClusterId(1, 2), ((Announcement)back.Message.Body!).InquiringCluster);
         Assert.Equal(ReasonCode.SameName, ((Announcement)back.Message.Body!).RejectionReason);
-        Assert.True(((Announcement)back.Message.Body!).SupportsInquiries);
     }
 
     [Fact]
@@ -71,7 +70,7 @@ public sealed class WireRoundTripTests
         Envelope sent = new EnvelopeSamples(1).Envelope(ServerMessageKind.Announcement);
         Announcement announcement = (Announcement)sent.Message.Body! with
         {
-            LastTerm = new(5), HasInitRequest = hasInitRequest, OperatorJoinIndex = new(8), SupportsOperatorJoin = true,
+            LastTerm = new(5), HasInitRequest = hasInitRequest, OperatorJoinIndex = new(8),
             IndexToConfirm = new(6), ConfirmedIndex = new(7),
         };
         sent = sent with { Message = ServerMessage.Of(announcement) };
@@ -79,7 +78,6 @@ public sealed class WireRoundTripTests
         Announcement received = (Announcement)back.Message.Body!;
         Assert.Equal((new Term(5), hasInitRequest), (received.LastTerm, received.HasInitRequest));
         Assert.Equal(new LogIndex(8), received.OperatorJoinIndex);
-        Assert.True(received.SupportsOperatorJoin);
         Assert.Equal((new LogIndex(6), new LogIndex(7)), (received.IndexToConfirm, received.ConfirmedIndex));
     }
 

@@ -166,14 +166,6 @@ public sealed class MemberAdvertisementTests
     }
 
     [Fact]
-    public void Heartbeats_and_responses_have_the_level_that_release_0_13_0_needs_to_relay_a_list()
-    {
-        RaftMessage heartbeat = new PeerHeartbeat().ToMessage(IdOf(1), IdOf(2));
-
-        Assert.Equal((2UL, 2UL), (heartbeat.Round, PeerHeartbeat.ResponseTo(heartbeat, Term.Zero).Round));
-    }
-
-    [Fact]
     public async Task A_leader_ignores_advertisements()
     {
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);

@@ -53,7 +53,7 @@ public sealed class TcpInvalidPeerTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Theory]
-    [InlineData("RaftSim 1 control\n", "too old for this server: upgrade the cluster to 0.13.0 first, or stop all servers")]
+    [InlineData("RaftSim 1 control\n", "too old for this server: upgrade the cluster to 0.14.0 first, or stop all servers")]
     [InlineData("RaftSim 3 control\n", "uses transport version 3")]
     [InlineData("RaftSim 2 express\n", "asks for express, which this server does not accept")]
     public async Task Other_version_is_refused_with_an_answer(string hello, string reason)

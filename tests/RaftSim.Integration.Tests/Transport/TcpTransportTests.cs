@@ -195,8 +195,8 @@ public sealed class TcpTransportTests
         }
 
         Assert.Equal(
-            $"Warning: Cannot reach {old.Address}: it runs RaftSim 0.12.0 or earlier, which is too old for this server: upgrade "
-            + "the cluster to 0.13.0 first, or stop all servers and upgrade them together",
+            $"Warning: Cannot reach {old.Address}: it runs RaftSim 0.13.0 or earlier, which is too old for this server: upgrade "
+            + "the cluster to 0.14.0 first, or stop all servers and upgrade them together",
             Assert.Single(logger.Lines));
     }
 

@@ -63,7 +63,7 @@ public sealed class TcpTrialTests
     }
 
     [Fact]
-    public async Task A_trial_without_a_disk_id_sends_only_a_handshake_that_the_last_release_accepts()
+    public async Task A_trial_without_a_disk_id_sends_only_an_ordinary_handshake()
     {
         using RawListener listener = new();
         await using TcpTransport transport = Start(TcpHarness.Defaults);

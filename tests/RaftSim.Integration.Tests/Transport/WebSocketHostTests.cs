@@ -297,7 +297,7 @@ public sealed class WebSocketHostTests
 
         await client.SendAsync("RaftSim 1 bulk\n"u8.ToArray(), WebSocketMessageType.Binary, true, CancellationToken.None);
 
-        await hosts.Log.LineWithAsync("too old for this server: upgrade the cluster to 0.13.0 first");
+        await hosts.Log.LineWithAsync("too old for this server: upgrade the cluster to 0.14.0 first");
         await WebHosts.AssertClosedAsync(client);
     }
 

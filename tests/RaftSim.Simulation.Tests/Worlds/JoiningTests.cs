@@ -220,8 +220,8 @@ public sealed class JoiningTests
         IReadOnlyList<MembershipReason> Reasons(int server) => world.Ask<AgentReply>(server, new GetAgentRequest()).Reasons;
     }
 
-    // A very late announcement of release 0.13.0 readmits it. The late reply would otherwise stop a voter, and with it the
-    // cluster of two.
+    // An announcement readmits it before the reply arrives. The late reply would otherwise stop a voter, and with it the cluster
+    // of two.
     [Theory]
     [Seeds]
     public void A_server_that_is_readmitted_while_it_leaves_is_removed_again(ulong seed)
@@ -237,9 +237,9 @@ public sealed class JoiningTests
         Envelope[] whileEmpty = new Envelope[world.ServerCount];
         world.Network.Rule = (from, _, sent) =>
         {
-            if (sent.Message.Body is Announcement { IsEmpty: true } announcement)
+            if (sent.Message.Body is Announcement { IsEmpty: true })
             {
-                whileEmpty[from] = sent with { Message = ServerMessage.Of(announcement with { SupportsOperatorJoin = false }) };
+                whileEmpty[from] = sent;
             }
 
             return Verdict.Keep;
@@ -252,7 +252,10 @@ public sealed class JoiningTests
         SimRequest leave = world.Request(leaving, new LeaveRequest());
         world.Await(() => world.Members() == 1, "its removal");
         world.RunFor(Duration.Milliseconds(200));
-        world.Parts.Loop.Submit(world.At(leader), ServerInput.Received(whileEmpty[leaving]));
+        Envelope late = whileEmpty[leaving];
+        Announcement confirmed =
+            (Announcement)late.Message.Body! with { ConfirmedIndex = world.Node(leader).Raft!.ConfigurationIndex };
+        world.Parts.Loop.Submit(world.At(leader), ServerInput.Received(late with { Message = ServerMessage.Of(confirmed) }));
         world.Await(() => world.SuffrageOf(leaving) == Suffrage.Voter, "its vote");
         world.Network.Rule = static (_, _, _) => Verdict.Keep;
 

@@ -21,13 +21,13 @@ public sealed class OutputDigestTests
                 .Select(_ => samples.Envelope(kind)));
 
         // The receiver fills in RaftMessage.Disk, and only the leader's own state has ServerStats.StalledFor and
-        // UpgradeInfo.Start. Announcement.MayBeAlias is not sent, and all simulated servers set SupportsInquiries.
+        // UpgradeInfo.Start. Announcement.MayBeAlias is not sent.
         // RejectionReason only selects a text, and Committed and LastTerm follow from the hashed logs. Only the log has
         // RestoreStep.RaisesIndexes and KeepsRevocations. The cluster of a session passes only between a client and its server.
         Assert.Equal(
             [
                 "Announcement.Committed", "Announcement.LastTerm", "Announcement.MayBeAlias", "Announcement.Rejection",
-                "Announcement.RejectionReason", "Announcement.SupportsInquiries", "AutopilotExplanation.Problem",
+                "Announcement.RejectionReason", "AutopilotExplanation.Problem",
                 "ErrorReply.Text", "PastAutopilotEvent.Text", "RaftMessage.Disk", "RestoreStep.KeepsRevocations",
                 "RestoreStep.RaisesIndexes", "ServerExplanation.HealthReason", "ServerExplanation.Outlook",
                 "ServerRequest.SessionCluster", "ServerStats.StalledFor", "SessionReply.Cluster", "UpgradeInfo.Start",

@@ -53,12 +53,8 @@ def command_for(program):
 
 
 def request_cluster(raftsim, directory):
-    """Runs storage init with the command line `raftsim`. Release 0.13.0 and earlier lack it, and form a cluster without it."""
-    def storage(*arguments):
-        return subprocess.check_output([*raftsim, "storage", *arguments], env=ENVIRONMENT, stdin=subprocess.DEVNULL, text=True)
-
-    if "\n  init " in storage("--help"):
-        storage("init", "--data-dir", directory)
+    """Runs storage init with the command line `raftsim`."""
+    subprocess.check_output([*raftsim, "storage", "init", "--data-dir", directory], env=ENVIRONMENT, stdin=subprocess.DEVNULL)
 
 
 @dataclass

@@ -159,7 +159,6 @@ def main(mode, engine, folder, raftsim, new, old):
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     new, old = ["dotnet", new], ["dotnet", old]
     if mode == "upgrade":
-        # Release 0.13.0 forms a cluster without a request.
         for storage in ("durable", "ephemeral"):
             with Hosts(f"{engine}, {storage}", Path(folder, storage), engine, old, storage == "ephemeral") as hosts:
                 hosts.form()

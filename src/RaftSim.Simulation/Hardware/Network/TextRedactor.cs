@@ -15,11 +15,10 @@ internal static class TextRedactor
         switch (message.Body)
         {
             case Announcement announcement:
-                // All simulated servers support inquiries. The positions follow from events that are hashed already.
+                // The positions follow from events that are hashed already.
                 return ServerMessage.Of(announcement with
                 {
-                    Rejection = Of(announcement.Rejection), RejectionReason = default, SupportsInquiries = false,
-                    Committed = default, LastTerm = default,
+                    Rejection = Of(announcement.Rejection), RejectionReason = default, Committed = default, LastTerm = default,
                 });
             case ForwardedReply forwarded:
                 ServerReply reply = Of(forwarded.Reply);

@@ -123,16 +123,6 @@ public sealed partial class IdempotencyKeyTests
         }
     }
 
-    // Release 0.13.0 discards field 40, and refuses a request without a kind. It does not implement the unary call.
-    [Fact]
-    public void Over_gRPC_a_key_is_in_no_request_that_an_older_server_would_execute()
-    {
-        RaftSim.Grpc.Protocol.Request sent = ProtocolMap.ToMessage(1, SumMachine.Add(1) with { Key = _key });
-
-        Assert.Equal(40, (int)sent.KindCase);
-        Assert.Equal(_key, ((ProposeRequest)ProtocolMap.FromMessage(sent)!).Key);
-    }
-
     [Fact]
     public async Task A_client_that_cannot_retry_reports_the_unknown_outcome()
     {

@@ -16,7 +16,6 @@ public sealed class InitTests
     private const string Advice =
         NoData + @"\..* If it had data, .* bring that back; .* help missing-data\..* Only to create .* 'raftsim storage init";
     private const string Withdraws = "withdraws the request for a new cluster, because ";
-    private const string UpgradeStep = "no longer exists: remove it. A server that has its data needs nothing else.";
 
     public static TheoryData<string, string, string> Recipes { get; } = new()
     {
@@ -219,26 +218,6 @@ public sealed class InitTests
 
         await EventAsync("s4", Withdraws + cause);
         Assert.Empty(servers.RequestsOf("s4"));
-    }
-
-    [Fact]
-    public async Task The_setting_SingleServer_is_refused_with_its_upgrade_step()
-    {
-        using TempDirectory directory = new();
-        string[] server = ["server", "--name", "s1", "--data-dir", "s1"];
-        Dictionary<string, string> variable = new(StringComparer.Ordinal) { ["RAFTSIM_SINGLE_SERVER"] = "true" };
-        IConfiguration section = new ConfigurationBuilder().AddCommandLine(["--SingleServer", "true"]).Build();
-        List<string> errors =
-        [
-            await InProcess.FailAsync(directory.Path, null, [.. server, "--single-server"]),
-            await InProcess.FailAsync(directory.Path, variable, server),
-            Assert.Single(ConfigurationBinding.Bind(section, new())),
-        ];
-        await File.WriteAllTextAsync(Path.Combine(directory.Path, "appsettings.json"), """{"RaftSim":{"SingleServer":true}}""");
-        errors.Add(await InProcess.FailAsync(directory.Path, null, server));
-
-        AssertEach(errors, static error => Assert.Contains(UpgradeStep, error, StringComparison.Ordinal));
-        Assert.False(Directory.Exists(Path.Combine(directory.Path, "s1")));
     }
 
     private static string[] Names(string list) => list.Split(',', StringSplitOptions.RemoveEmptyEntries);

@@ -4,7 +4,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Both engines refuse a member of release 0.12.0 or earlier. <c>TooOldScriptTests</c> has the other cases.</summary>
+/// <summary>Both engines refuse a member of release 0.13.0 or earlier. <c>TooOldScriptTests</c> has the other cases.</summary>
 public sealed class TooOldTests
 {
     [Theory]

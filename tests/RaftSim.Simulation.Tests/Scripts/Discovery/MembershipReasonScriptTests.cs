@@ -72,12 +72,9 @@ public sealed class MembershipReasonScriptTests
         Assert.Empty(ReasonsOf(0));
     }
 
-    // An ordinary announcement would make the leader replace the failed original by its copy, whose log differs. Releases up to
-    // 0.9.0 skip the field that marks an inquiry.
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_copy_that_keeps_asking_never_replaces_its_original(bool isLeaderOlder)
+    // An ordinary announcement would make the leader replace the failed original by its copy, whose log differs.
+    [Fact]
+    public void A_copy_that_keeps_asking_never_replaces_its_original()
     {
         Form(1, [0]);
         Array.ForEach([ReasonCode.OtherCluster, ReasonCode.CopiedFolder], _cluster.Expect);
@@ -87,7 +84,6 @@ public sealed class MembershipReasonScriptTests
         World.RunFor(_cluster.Interval);
         _cluster.Transfer(0, 1);
         World.Kill(0);
-        _cluster.AlterAnnouncements((_, _, said) => isLeaderOlder ? said with { InquiringCluster = default } : said);
         World.Network.Heal();
 
         _cluster.Forbid(

@@ -3,11 +3,11 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Tests.Scripts;
 
-/// <summary>A server of release 0.12.0 or earlier is refused. The cluster fails a script if it is reported twice.</summary>
+/// <summary>A server of release 0.13.0 or earlier is refused. The cluster fails a script if it is reported twice.</summary>
 public sealed class TooOldScriptTests : FormedClusterTests
 {
     private const int Joiner = 3;
-    private const string WayOut = "upgrade the cluster to 0.13.0 first, or stop all servers and upgrade them together";
+    private const string WayOut = "upgrade the cluster to 0.14.0 first, or stop all servers and upgrade them together";
 
     private static EventCode Refusal => new(EventAction.Contact, EventPhase.Refused, ReasonCode.OlderRelease);
 
@@ -113,28 +113,10 @@ public sealed class TooOldScriptTests : FormedClusterTests
         Cluster.Forbid(() => !Cluster.IsEmpty(Joiner), Cluster.FailureTimeout, "the server gets a log");
     }
 
-    [Fact]
-    public void Every_announcement_has_the_flag_that_release_0_13_0_requires()
-    {
-        CreateWorld(1);
-        HashSet<bool> flags = [];
-        Cluster.AlterAnnouncements((_, _, said) =>
-        {
-            flags.Add(said.SupportsInquiries);
-            return said;
-        });
-
-        Array.ForEach(Members, server => Cluster.Start(server, Members));
-        World.RunFor(Cluster.FailureTimeout);
-
-        Assert.Equal([true], flags);
-    }
-
     private void StartJoiner() =>
         Cluster.Start(Joiner, [Joiner], options => options with { Join = [World.AddressOf(Leader)] });
 
-    // By default, as release 0.12.0 does.
-    private void Announce(int server, int level = 4)
+    private void Announce(int server, int level = ClusterCommand.OldestLevel - 1)
     {
         Array.ForEach([ReasonCode.OlderRelease, ReasonCode.Rejected], Cluster.Expect);
         Cluster.AlterAnnouncements((from, _, said) => from != server ? said : said with
@@ -142,10 +124,9 @@ public sealed class TooOldScriptTests : FormedClusterTests
             CommandLevel = level,
 
             // An old leader requests no confirmation.
-            WantsAnswer = said.WantsAnswer && said.IndexToConfirm == LogIndex.Zero,
+            WantsAnswer = said.WantsAnswer && (level >= ClusterCommand.OldestLevel || said.IndexToConfirm == LogIndex.Zero),
         });
     }
 
-    // To release 0.13.0.
-    private void Upgrade(int server) => Announce(server, level: 5);
+    private void Upgrade(int server) => Announce(server, ClusterCommand.OldestLevel);
 }

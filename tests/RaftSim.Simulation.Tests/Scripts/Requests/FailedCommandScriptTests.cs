@@ -275,24 +275,6 @@ public sealed class FailedCommandScriptTests
         Assert.False(follower.Skips.Promises.HasStopped);
     }
 
-    // The skip may be in the log already. The server with the empty disk would replace the missing member.
-    [Theory]
-    [Seeds]
-    public void No_server_of_the_last_release_is_admitted_while_a_skip_is_awaited(ulong seed)
-    {
-        TimedCluster cluster = Form(seed);
-        cluster.World.Wipe(cluster.Other);
-        cluster.Send(Leader, Overflow);
-        cluster.World.RunFor(Soon);
-        cluster.Rewrites = (from, message) => from == cluster.Other && message.Body is Announcement announcement
-            ? ServerMessage.Of(announcement with { CommandLevel = ClusterCommand.FailedCommandsLevel - 1 })
-            : message;
-        cluster.World.Restart(cluster.Other);
-        cluster.Await(
-            () => cluster.EventsOf(Leader).Any(static raised => raised.Text.Contains("cannot skip", StringComparison.Ordinal)),
-            _patience, "the server is not refused");
-    }
-
     [Theory]
     [Seeds]
     public void A_bad_build_that_throws_on_replay_skips_nothing(ulong seed)
@@ -413,22 +395,6 @@ public sealed class FailedCommandScriptTests
         cluster.Loses = null;
         Assert.Equal(ServerErrorKind.OutcomeUnknown, cluster.ReplyTo<ErrorReply>(command, _patience).Kind);
         cluster.Await(() => CountSkips(cluster, cluster.Other) == 1, _patience * 3, "the command is not skipped");
-    }
-
-    [Theory]
-    [Seeds]
-    public void Beside_a_member_of_the_last_release_a_server_stops(ulong seed)
-    {
-        TimedCluster cluster = new(seed);
-        cluster.Rewrites = (from, message) => from == cluster.Other && message.Body is Announcement announcement
-            ? ServerMessage.Of(announcement with { CommandLevel = ClusterCommand.FailedCommandsLevel - 1 })
-            : message;
-        cluster.Form();
-        cluster.World.At(Leader).MustFail = true;
-        cluster.World.Kill(cluster.Other);
-        cluster.World.At(cluster.Follower).MustFail = true;
-        cluster.Send(Leader, Overflow);
-        RequireStop(cluster, Leader, "a member runs RaftSim 0.13.0 or earlier");
     }
 
     // The skips hold for a build that would apply those commands, after a restart and on an empty disk.

@@ -9,7 +9,7 @@ namespace RaftSim.Server;
 /// </summary>
 /// <remarks>
 /// A pair never passes for lack of a trial, whether or not the check has asked for one. A trial to a server that makes trials
-/// itself passes only if it has checked that server's identity. Any other server may run 0.13.0, which cannot tell its identity.
+/// itself passes only if it has checked that server's identity. A server with a custom transport does not tell its identity.
 /// </remarks>
 internal sealed class ClusterTrials
 {

@@ -17,9 +17,8 @@ namespace RaftSim.Server;
 /// <summary>Resolves in-doubt writes: those whose leader was lost before it replied.</summary>
 internal sealed class InDoubtWrites(ThisServer self, PendingRequests requests)
 {
-    // The term of the newest committed entry, and that of the newest one from an earlier term.
+    // The term of the newest committed entry.
     private Term _committedTerm;
-    private Term _committedTermBefore;
     private Term _resolvedTerm;
 
     // The latest term in which this server knew a leader.
@@ -42,14 +41,7 @@ internal sealed class InDoubtWrites(ThisServer self, PendingRequests requests)
     }
 
     /// <summary>Records the term of a committed entry.</summary>
-    public void RecordCommittedTerm(Term term)
-    {
-        if (term != _committedTerm)
-        {
-            _committedTermBefore = _committedTerm;
-            _committedTerm = term;
-        }
-    }
+    public void RecordCommittedTerm(Term term) => _committedTerm = term;
 
     /// <summary>Records a committed configuration. It may be the change that was forwarded to the leader of its term.</summary>
     public void RecordConfiguration(Term term)
@@ -94,7 +86,7 @@ internal sealed class InDoubtWrites(ThisServer self, PendingRequests requests)
             {
                 requests.MarkForRetry(pending);
             }
-            else if (!pending.MayBeApplied && pending.Request.Entry is not null && !MayBeProposedAgain(pending))
+            else if (!pending.MayBeApplied && pending.Request.Entry is not null)
             {
                 requests.MarkWaiting(pending);
             }
@@ -126,10 +118,4 @@ internal sealed class InDoubtWrites(ThisServer self, PendingRequests requests)
         };
         return isInDoubt && pending.Term < _leaderTerm && now >= OverdueAt;
     }
-
-    // Earlier builds break the first rule above. If such a server is re-elected after another leader has overwritten the entry,
-    // it proposes the forwarded command again. So the reply is left to that server. If it runs this build, it replies that the
-    // write had no effect.
-    private bool MayBeProposedAgain(PendingRequest pending) =>
-        self.Raft.Leader == pending.SentTo && (_committedTermBefore > pending.Term || _committedTerm < self.Raft.Term);
 }

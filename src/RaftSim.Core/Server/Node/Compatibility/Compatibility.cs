@@ -9,8 +9,8 @@ namespace RaftSim.Server;
 internal sealed class Compatibility(ThisServer self, MemberDirectory members, ClientRequests clients, ClusterState state)
 {
     /// <summary>The end of every refusal of a server whose release is too old.</summary>
-    public const string TooOld = "runs RaftSim 0.12.0 or earlier, which is too old for this server: upgrade the cluster to "
-        + "0.13.0 first, or stop all servers and upgrade them together";
+    public const string TooOld = "runs RaftSim 0.13.0 or earlier, which is too old for this server: upgrade the cluster to "
+        + "0.14.0 first, or stop all servers and upgrade them together";
 
     private int LevelOf(in ConfiguredServer server) => members.Find(server)?.Announcement?.CommandLevel ?? AssumedLevelOf(server);
 
@@ -79,11 +79,9 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
     /// Refuses a request if a server runs an older version, and leaves it waiting while neither an announcement nor the
     /// replicated state shows that a server supports it. Returns false if neither is the case.
     /// </summary>
-    public bool RefuseOrHoldIfUnsupported(PendingRequest pending) => RefuseOrHoldIfUnsupported(pending, pending.Request.Level);
-
-    /// <summary>The same, for a level that the request's content needs.</summary>
-    public bool RefuseOrHoldIfUnsupported(PendingRequest pending, int level)
+    public bool RefuseOrHoldIfUnsupported(PendingRequest pending)
     {
+        int level = pending.Request.Level;
         pending.BlockedReason = null;
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {

@@ -79,12 +79,10 @@ internal sealed class Announcer(
         AwaitedSkip = self.Skips.AwaitedBySetting,
         PromisedSkip = self.Skips.AwaitedBySetting is null ? self.Skips.AwaitedByPromise : null,
         Engine = self.Options.EngineName,
-        SupportsInquiries = true,
         Committed = CommitToAnnounce(),
         LastTerm = self.Raft.Status.LastTerm,
         HasInitRequest = requests.HasOwn,
         OperatorJoinIndex = joinState.OperatorJoinIndex,
-        SupportsOperatorJoin = true,
     };
 
     private Announcement BuildResponse(in Envelope envelope, Announcement request, string rejection)

@@ -289,16 +289,9 @@ internal sealed class JoinCoordinator(
             return null;
         }
 
-        if (self.IsRemovedByRecovery(envelope, invited))
-        {
-            return $"{RecoveryGuard.DescribeRemoval(invited.Name, envelope.FromAddress)}. "
-                + DataRemedies.ForRemovedByRecovery(envelope.FromAddress);
-        }
-
-        bool isLeaderOld = members.FindLeader(self.Raft.Leader)?.Announcement is { SupportsOperatorJoin: false };
-        return !invited.SupportsOperatorJoin && !isLeaderOld
-            ? $"{invited.Name} at {envelope.FromAddress} runs version {invited.Version}, which cannot return with its data: "
-                + "upgrade it first, or start it with an empty data directory"
+        return self.IsRemovedByRecovery(envelope, invited)
+            ? $"{RecoveryGuard.DescribeRemoval(invited.Name, envelope.FromAddress)}. "
+                + DataRemedies.ForRemovedByRecovery(envelope.FromAddress)
             : null;
     }
 
@@ -468,12 +461,6 @@ internal sealed class JoinCoordinator(
         if (failure.Reason != ReasonCode.Rejected)
         {
             reasons.RecordMismatch(envelope, response, failure.Reason, failure.Text);
-        }
-        else if (response.RejectionReason is ReasonCode.NotListed or ReasonCode.None
-            && !self.HasEmptyLog && !joinState.IsJoining && members.Addresses.IsAtConfiguredAddress)
-        {
-            // A leader of release 0.13.0 has no code for a removal.
-            reasons.Record(MembershipReasonKind.Removed, envelope.FromAddress, ReasonCode.Removed, failure.Text);
         }
         else
         {

@@ -12,7 +12,6 @@ namespace RaftSim.Server;
 //    its log, so an entry that it has completed before a restart is in the log at startup. It promises none of those, unless
 //    a record shows that no process has reached them: its latest promise, or that of a graceful stop (Promises).
 // 3. A promise is kept. It is durable before it is announced, and blocks the command in every later process, whatever its build.
-//    Older releases refuse a log with a promise.
 // 4. A promise is withdrawn only if it can no longer lead to a skip: a member has completed the command, or was removed.
 // 5. Nothing sees a half-changed state. The executor holds all work from the failure on (ApplyExecutor), and goes on only
 //    after the state is rebuilt (StateRebuilder, ApplyQueue).
@@ -21,8 +20,7 @@ namespace RaftSim.Server;
 
 /// <summary>Makes and withdraws this server's promise not to complete a command for which its state machine has thrown.</summary>
 internal sealed class FailedCommands(
-    ThisServer self, MemberDirectory members, Shutdown shutdown, Applier applier, Compatibility compatibility,
-    Snapshots snapshots)
+    ThisServer self, MemberDirectory members, Shutdown shutdown, Applier applier, Snapshots snapshots)
 {
     // The error with which to stop once the withdrawal is durable.
     private string? _stopError;
@@ -89,7 +87,7 @@ internal sealed class FailedCommands(
         }
         else if (State.Failed is { } failure && !State.Promises.Skips.Contains(failure.Skip))
         {
-            PromiseIfSupported(failure);
+            State.Promises.Make(failure.Skip);
         }
     }
 
@@ -111,20 +109,6 @@ internal sealed class FailedCommands(
         if (_stopError is not null && State.Promises.IsDurable && !self.IsFailed)
         {
             shutdown.Fail(_stopError);
-        }
-    }
-
-    // A promise would keep this server from going back to the release of the others.
-    private void PromiseIfSupported(ApplyFailure failure)
-    {
-        const int level = ClusterCommand.FailedCommandsLevel;
-        if (compatibility.IsAnyKnownBelow(level))
-        {
-            shutdown.Fail(failure.Describe("a member runs RaftSim 0.13.0 or earlier"));
-        }
-        else if (applier.State.CommonVersion.CommandLevel >= level || compatibility.IsSupportedByAll(level))
-        {
-            State.Promises.Make(failure.Skip);
         }
     }
 

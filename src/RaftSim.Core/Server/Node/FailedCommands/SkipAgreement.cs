@@ -4,8 +4,7 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Reaches agreement on the skip that this server is waiting for. The leader proposes it once every configured server is waiting
-/// for it, which proves that none has applied the command and that all support the new entry. If one has applied the command,
-/// this server stops.
+/// for it, which proves that none has applied the command. If one has applied the command, this server stops.
 /// </summary>
 /// <remarks>
 /// A leader with on-disk state cannot take a snapshot while it waits. So a server that needs a snapshot to reach the command

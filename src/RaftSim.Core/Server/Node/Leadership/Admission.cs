@@ -71,11 +71,11 @@ internal sealed class Admission(
     }
 
     // An announcement of an empty log may arrive after its sender was admitted and removed again. So it counts only as the
-    // response to a request that was sent under the current configuration. Release 0.13.0 cannot confirm.
+    // response to a request that was sent under the current configuration.
     private bool TryConfirm(in Envelope envelope, Announcement announcement)
     {
         LogIndex current = self.Raft.ConfigurationIndex;
-        if (!announcement.IsEmpty || announcement.ConfirmedIndex == current || !announcement.SupportsOperatorJoin)
+        if (!announcement.IsEmpty || announcement.ConfirmedIndex == current)
         {
             return true;
         }

@@ -5,11 +5,6 @@ namespace RaftSim.Server;
 /// <param name="Text">The cause, for operators.</param>
 internal sealed record AdmissionRefusal(ReasonCode Reason, string Text)
 {
-    // What an older release cannot do, for OlderRelease.
-    public const string LacksKeys = "lacks the idempotency keys that this cluster has used";
-    public const string LacksSkips = "cannot skip the commands that have failed in this cluster";
-    public const string LacksRevocations = "cannot apply the restore that has kept this cluster's deleted tokens deleted";
-
     public static AdmissionRefusal Mismatch(ReasonCode reason, string mismatch) => new(reason, $"{mismatch}: it is not admitted");
 
     public static AdmissionRefusal Removed(Joiner joiner) =>
@@ -23,8 +18,10 @@ internal sealed record AdmissionRefusal(ReasonCode Reason, string Text)
         $"{joiner} in region {region} is not one of the initial peers: it is not admitted"
             + (isOwnRegion ? $"; to add it, start it with {SettingNames.Join}" : ""));
 
-    public static AdmissionRefusal OlderRelease(Joiner joiner, string version, string lack) => new(
-        ReasonCode.OlderRelease, $"{joiner} is not admitted: it runs version {version}, which {lack}: upgrade it first");
+    public static AdmissionRefusal LacksRevocations(Joiner joiner, string version) => new(
+        ReasonCode.OlderRelease,
+        $"{joiner} is not admitted: it runs version {version}, which cannot apply the restore that has kept this cluster's "
+            + "deleted tokens deleted: upgrade it first");
 
     public static AdmissionRefusal OlderStateMachine(Joiner joiner, int version, int usedVersion) => new(
         ReasonCode.OlderRelease,

@@ -8,8 +8,7 @@ namespace RaftSim.Server;
 /// docs/internals/decisions/0009-joining-by-request.md.
 /// </summary>
 internal sealed class AdmissionRules(
-    ThisServer self, MemberDirectory members, Compatibility compatibility, CommandGate gate, KeyGate keys,
-    RevocationGate revocations)
+    ThisServer self, MemberDirectory members, Compatibility compatibility, CommandGate gate, RevocationGate revocations)
 {
     private const int NameLengthMax = 256;
 
@@ -79,27 +78,15 @@ internal sealed class AdmissionRules(
     // A server that is too old to apply a command in the log would halt there.
     private AdmissionRefusal? CheckVersion(Announcement announcement, Joiner joiner)
     {
-        if (FindLack(announcement.CommandLevel) is { } lack)
+        if (announcement.CommandLevel < ClusterCommand.RevocationsLevel && revocations.IsUsed)
         {
-            return AdmissionRefusal.OlderRelease(joiner, announcement.Version, lack);
+            return AdmissionRefusal.LacksRevocations(joiner, announcement.Version);
         }
 
         return announcement.CodeVersion >= gate.MinimumVersion
             ? null
             : AdmissionRefusal.OlderStateMachine(joiner, announcement.CodeVersion, gate.MinimumVersion);
     }
-
-    // Returns why a release with this command level cannot follow the cluster, if it cannot.
-    private string? FindLack(int level) => level switch
-    {
-        < ClusterCommand.IdempotencyKeysLevel when keys.IsUsed => AdmissionRefusal.LacksKeys,
-
-        // The skip of an awaited command may be in the log already.
-        < ClusterCommand.FailedCommandsLevel when self.Skips.HasAutomatic || self.Skips.Awaited is { IsAutomatic: true } =>
-            AdmissionRefusal.LacksSkips,
-        < ClusterCommand.RevocationsLevel when revocations.IsUsed => AdmissionRefusal.LacksRevocations,
-        _ => null,
-    };
 
     // The configuration stores the name of a server that joins by request.
     private AdmissionRefusal? CheckName(in Envelope envelope, Joiner joiner) =>

@@ -35,21 +35,20 @@ internal sealed class Leadership
         _configuration = new ConfigurationChanges(self, events, members, Autopilot);
         Removals = new Removals(self, members, clients, _configuration);
         CommandGate gate = new(self, members, _state);
-        Keys = new KeyGate(self, _state, compatibility, gate);
         _runner = new AutopilotRunner(self, events, members, outbox, reports, Autopilot, _configuration, Removals, Preference);
         Transfers = new LeadershipTransfers(self, members, clients, Autopilot, Preference);
         _clock = new LeaderClock(self, _state);
-        Proposer = new Proposer(self, clients, _state, _clock, gate, Keys);
+        Proposer = new Proposer(self, clients, _state, _clock, gate);
         _versions = new CommonVersionRecorder(self, identities, members, _state, Proposer);
         _commandTypes = new CommandTypeRecorder(self, identities, applier, Proposer);
         _checksumRestarts = new ChecksumRestartProposer(self, identities, compatibility, Autopilot, Proposer);
         RevocationGate revocations = new(self, _state, compatibility);
-        AdmissionRules rules = new(self, members, compatibility, gate, Keys, revocations);
+        AdmissionRules rules = new(self, members, compatibility, gate, revocations);
         _admission = new Admission(self, events, members, outbox, discovery, rules, _configuration, Removals, _versions);
         _ticks = new TickProposer(self, identities, applier, _clock, Proposer);
         _ticks.RecordInitialWakeTime();
         RestoreProposer = new RestoreProposer(
-            self, events, identities, members, outbox, clients, _state, applier.Restores, gate, Keys, Proposer, revocations);
+            self, events, identities, members, outbox, clients, _state, applier.Restores, gate, Proposer, revocations);
     }
 
     public LeaderAutopilot Autopilot { get; }
@@ -63,8 +62,6 @@ internal sealed class Leadership
     public Proposer Proposer { get; }
 
     public RestoreProposer RestoreProposer { get; }
-
-    public KeyGate Keys { get; }
 
     /// <summary>The term that this server led at the last call of <see cref="TryChangeTerm"/>, if any.</summary>
     public Term? Term { get; private set; }

@@ -147,8 +147,8 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
 
     /// <summary>Whether a server's log ends before a recovery in this server's log, which has not kept that server.</summary>
     public bool IsRemovedByRecovery(in Envelope sender, Announcement announcement) =>
-        sender.Cluster == Cluster && announcement.KnownTerm > Term.Zero
-        && RecoveryTerms.SpansRecovery(announcement.KnownTerm, Raft.Status.LastTerm) && !IsMemberOrAbsent(sender);
+        sender.Cluster == Cluster && announcement.LastTerm > Term.Zero
+        && RecoveryTerms.SpansRecovery(announcement.LastTerm, Raft.Status.LastTerm) && !IsMemberOrAbsent(sender);
 
     /// <summary>Records the identity that the data directory holds.</summary>
     public void SetIdentity(ServerId id, DiskId disk)

@@ -118,7 +118,7 @@ internal sealed class ServerNode
             _self, _events, ids, _members, _outbox, clients, _reports, _applier, compatibility, _discovery, _probe);
         _changes = new StatusChanges(_self, _events, _members, _leadership.Autopilot);
         _leaderSessions = new LeadershipSessions(_self, ids, _applier, _leadership.Proposer);
-        _failures = new FailedCommands(_self, _members, _shutdown, _applier, compatibility, _snapshots);
+        _failures = new FailedCommands(_self, _members, _shutdown, _applier, _snapshots);
         _skips = new SkipAgreement(
             _self, _events, ids, _members, _shutdown, _applier, _failures, _discovery.Announcer, _leadership.Proposer,
             _snapshots.Sender.IsWaitingBefore);

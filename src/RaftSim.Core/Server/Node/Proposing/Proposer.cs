@@ -7,8 +7,7 @@ namespace RaftSim.Server;
 /// Appends commands to the leader's log. Commands of client sessions carry the session time (dissertation §6.3). The sessions
 /// themselves are in the apply stage: <see cref="SessionMachine"/>.
 /// </summary>
-internal sealed class Proposer(
-    ThisServer self, ClientRequests clients, ClusterState state, LeaderClock clock, CommandGate gate, KeyGate keys)
+internal sealed class Proposer(ThisServer self, ClientRequests clients, ClusterState state, LeaderClock clock, CommandGate gate)
 {
     // The latest session time, when it was computed, and the leader term for which it is valid.
     private Duration _sessionTime;
@@ -82,12 +81,6 @@ internal sealed class Proposer(
     // Returns false if the command must wait, and later ones behind it.
     private bool TryPropose(PendingRequest pending, ClusterCommand command, MonoTime now)
     {
-        // An older server may have been admitted while the command was deferred.
-        if (command is UserCommand { Key: not null } && !keys.TryApprove(pending))
-        {
-            return true;
-        }
-
         // Every client command enters the log here, so it is validated regardless of earlier checks.
         if (gate.ApproveOrRefuse(pending, ref command) is { } refusal)
         {
@@ -128,11 +121,6 @@ internal sealed class Proposer(
         {
             case ProposeResult.Accepted:
                 clients.Pending.MarkProposed(pending, outcome.First, outcome.Term);
-                if (command is UserCommand { Key: not null })
-                {
-                    keys.RecordUse();
-                }
-
                 if (command is SetAutopilotCommand or RestoreCommand { Step.Verb: RestoreVerb.Commit })
                 {
                     _settingsAt.Enqueue(new LogPosition(outcome.First, outcome.Term));

@@ -19,7 +19,7 @@ namespace RaftSim.Server;
 /// <summary>Proposes the steps by which an operator replaces the replicated state with a saved one.</summary>
 internal sealed class RestoreProposer(
     ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, ServerOutbox outbox,
-    ClientRequests clients, ClusterState state, RestoreProgress restores, CommandGate gate, KeyGate keys, Proposer proposer,
+    ClientRequests clients, ClusterState state, RestoreProgress restores, CommandGate gate, Proposer proposer,
     RevocationGate revocations)
 {
     // How long a new leader waits for the free space of a server. A longer wait would exceed the default RpcHoldTimeout.
@@ -67,11 +67,6 @@ internal sealed class RestoreProposer(
             return;
         }
 
-        if (BringsKeys(request.Step) && !keys.TryApprove(pending))
-        {
-            return;
-        }
-
         if (request.Step.Verb is RestoreVerb.Write or RestoreVerb.Commit && !CheckFollowers(pending, request.Step, now))
         {
             return;
@@ -91,11 +86,6 @@ internal sealed class RestoreProposer(
             Time = self.WallTimeAt(now),
             RequiredVersion = manifest?.UsedVersion ?? 0,
         };
-        if (BringsKeys(request.Step))
-        {
-            keys.RecordUse();
-        }
-
         proposer.Propose(pending, command, now);
     }
 
@@ -185,10 +175,6 @@ internal sealed class RestoreProposer(
 
         return error is null;
     }
-
-    // The manifest is known after the first writes, and always before a commit is proposed.
-    private bool BringsKeys(RestoreStep step) => step.Verb is RestoreVerb.Write or RestoreVerb.Verify or RestoreVerb.Commit
-        && restores.IsOpen(step.Restore) && restores.Current!.Manifest is { HasUsedKeys: true };
 
     private bool AwaitsStats(MonoTime now) => self.Listening.Elapsed(members.LeaderSince, now) < _statsTimeout
         && self.Raft.Configuration.Servers.ToArray().Any(

@@ -102,9 +102,6 @@ internal sealed class RequestTable(
         WallTime time = self.WallTimeAt(now);
         switch (pending.Request)
         {
-            case ProposeRequest { Key: not null } when leadership.Keys.RefusalBeforeFirstKey(pending.Request) is not null:
-                reads.Begin(pending, now);
-                break;
             case ProposeRequest { Session: null } propose:
                 KeyUse? key = propose.Key is null ? null : KeyUse.Of(propose.Key, self.Options);
                 proposer.Propose(pending, new UserCommand(propose.Payload) { Id = id, Time = time, Key = key }, now);
@@ -162,13 +159,6 @@ internal sealed class RequestTable(
             case ReadIndexRequest:
                 clients.Complete(pending, new ReadIndexReply(pending.Index));
                 break;
-            case ProposeRequest when leadership.Keys.RefusalBeforeFirstKey(pending.Request) is { } refusal:
-                clients.Complete(pending, refusal);
-                break;
-            case ProposeRequest:
-                // There are keys after all, so the next attempt looks this one up in the log.
-                clients.Pending.MarkWaiting(pending);
-                break;
             case QueryRequest query:
                 queries.Begin(pending, query);
                 break;
@@ -209,12 +199,9 @@ internal sealed class RequestTable(
         || (pending.Request is GetAgentRequest { StopCheck: not null } && self.IsStarted);
 
     // Returns whether every member can apply the command of a request. Otherwise refuses the request, or leaves it waiting.
-    private bool TryApproveLevel(PendingRequest pending) => pending.Request switch
-    {
-        ProposeRequest { Key: not null } => leadership.Keys.TryApprove(pending),
-        { Level: > ClusterCommand.OldestLevel, Entry: EntryKind.Command } => !compatibility.RefuseOrHoldIfUnsupported(pending),
-        _ => true,
-    };
+    private bool TryApproveLevel(PendingRequest pending) =>
+        pending.Request is not { Level: > ClusterCommand.OldestLevel, Entry: EntryKind.Command }
+        || !compatibility.RefuseOrHoldIfUnsupported(pending);
 
     // An on-disk state may have to be copied before its first part can be read. A follower leaves the timeout to the leader, and
     // keeps retrying.

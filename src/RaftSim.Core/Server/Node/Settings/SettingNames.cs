@@ -16,8 +16,4 @@ internal static class SettingNames
 
     /// <summary>The settings of every server: at its first start, when it is added, and after it has lost its data.</summary>
     public const string SamePeersAndJoin = $"the same {Peers} and {Join} as the others";
-
-    /// <summary>The upgrade step for the setting SingleServer of release 0.13.0. It follows the setting's name.</summary>
-    public const string ForSingleServer = "no longer exists: remove it. A server that has its data needs nothing else. To create "
-        + "a new cluster, run 'raftsim storage init --data-dir DIR' once, or ServerHost.InitCluster in a program";
 }

@@ -10,12 +10,6 @@ internal abstract record ClusterCommand
     /// <summary>The lowest level at which results and events keep a null array of bytes.</summary>
     internal const int NullBytesLevel = 5;
 
-    /// <summary>The lowest level that supports idempotency keys.</summary>
-    internal const int IdempotencyKeysLevel = 6;
-
-    /// <summary>The lowest level that skips a failed command automatically.</summary>
-    internal const int FailedCommandsLevel = 6;
-
     /// <summary>The lowest level at which a restore keeps deleted tokens deleted.</summary>
     internal const int RevocationsLevel = 7;
 
@@ -25,8 +19,8 @@ internal abstract record ClusterCommand
     /// <summary>The lowest level that has format 2 of the <see cref="RunningChecksum"/>, and restarts it on request.</summary>
     internal const int ChecksumRestartLevel = 7;
 
-    /// <summary>The level of release 0.13.0. Every member is assumed to have it, because a lower one is refused.</summary>
-    internal const int OldestLevel = 5;
+    /// <summary>The level of release 0.14.0. Every member is assumed to have it, because a lower one is refused.</summary>
+    internal const int OldestLevel = 6;
 
     /// <summary>
     /// The level of this release. It grows with each new kind of request or command, so that a leader can wait until every server

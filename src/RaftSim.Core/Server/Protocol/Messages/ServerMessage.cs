@@ -207,11 +207,8 @@ internal sealed record Announcement
     /// <summary>In an inquiry (see <see cref="Announcer.Inquire"/>): the sender's cluster. Default: none.</summary>
     internal ClusterId InquiringCluster { get; init; }
 
-    /// <summary>Always set, because release 0.13.0 refuses a server without it.</summary>
-    internal bool SupportsInquiries { get; init; }
-
     /// <summary>
-    /// Whether the sender runs release 0.12.0 or earlier. Only announcements are exchanged with it, until it announces a later
+    /// Whether the sender runs release 0.13.0 or earlier. Only announcements are exchanged with it, until it announces a later
     /// one. <see cref="Version"/> cannot show that, because it is a setting.
     /// </summary>
     internal bool IsTooOld => CommandLevel < ClusterCommand.OldestLevel;
@@ -222,16 +219,8 @@ internal sealed record Announcement
     /// </summary>
     internal LogPosition Committed { get; init; }
 
-    /// <summary>The term of the sender's last entry; 0 up to release 0.13.0.</summary>
+    /// <summary>The term of the sender's last entry; 0 for none.</summary>
     internal Term LastTerm { get; init; }
-
-    /// <summary>The latest term that the sender's log is known to have; 0 if there is none.</summary>
-    internal Term KnownTerm => LastTerm > Committed.Term ? LastTerm : Committed.Term;
-
-    /// <summary>
-    /// Whether the sender knows <see cref="OperatorJoinIndex"/> and <see cref="IndexToConfirm"/>; false up to release 0.13.0.
-    /// </summary>
-    internal bool SupportsOperatorJoin { get; init; }
 
     /// <summary>From a leader that is about to admit the receiver: the index of its configuration. Default: 0.</summary>
     internal LogIndex IndexToConfirm { get; init; }

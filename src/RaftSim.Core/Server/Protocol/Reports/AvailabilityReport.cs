@@ -13,7 +13,7 @@ internal sealed record AvailabilityQuery(MonoTime SentAt)
     /// <summary>The servers to which the receiver should make a trial connection.</summary>
     public IReadOnlyList<ServerId> TrialPeers { get; init; } = [];
 
-    /// <summary>Those of them whose identity the trial should check. Release 0.13.0 would refuse such a trial.</summary>
+    /// <summary>Those of them whose identity the trial should check. A custom transport does not tell it.</summary>
     public IReadOnlyList<ServerId> IdentityPeers { get; init; } = [];
 
     /// <summary>The sender's <see cref="StopReservations"/>.</summary>
@@ -37,7 +37,7 @@ internal sealed record AvailabilityReport(MonoTime QuerySentAt, LogIndex Durable
     /// <summary>Its latest round trip to each other voter.</summary>
     public IReadOnlyList<PeerRoundTrip> RoundTrips { get; init; } = [];
 
-    /// <summary>Its latest trial to each server; <see langword="null"/> if its release or its transport makes none.</summary>
+    /// <summary>Its latest trial to each server; <see langword="null"/> if its transport makes none.</summary>
     public IReadOnlyList<TrialResult>? Trials { get; init; }
 
     /// <summary>Why its certificate is not valid now; empty if it is, or is unknown. Open connections outlive it.</summary>

@@ -37,10 +37,7 @@ public sealed record QueryReply(LogIndex Index, ReadOnlyMemory<byte> Result) : S
 /// <param name="Session">The session id.</param>
 internal sealed record SessionReply(LogIndex Session) : ServerReply
 {
-    /// <summary>
-    /// The cluster, for <see cref="ServerRequest.SessionCluster"/>. The client's own server adds it, unless that runs 0.13.0 or
-    /// earlier.
-    /// </summary>
+    /// <summary>The cluster, for <see cref="ServerRequest.SessionCluster"/>. The client's own server adds it.</summary>
     public ClusterId Cluster { get; init; }
 }
 
@@ -168,7 +165,7 @@ public sealed record ErrorReply(ServerErrorKind Kind, string Text, bool Forwarde
 
     /// <summary>
     /// Whether the refusal lasts only until every server is upgraded. It is not a <see cref="Reason"/>, because servers and
-    /// sessions of 0.13.0 stop retrying a command only at <see cref="ReasonCode.CommandRefused"/>.
+    /// sessions stop retrying a command only at <see cref="ReasonCode.CommandRefused"/>.
     /// </summary>
     internal bool AwaitsUpgrade { get; init; }
 }

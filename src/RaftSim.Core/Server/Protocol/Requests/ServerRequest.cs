@@ -88,8 +88,6 @@ public sealed record ProposeRequest(ReadOnlyMemory<byte> Payload) : ServerReques
     /// <inheritdoc/>
     public override bool IsRepeatable => Session is not null;
 
-    internal override int Level => Key is null ? ClusterCommand.OldestLevel : ClusterCommand.IdempotencyKeysLevel;
-
     /// <summary>The <see cref="IStateMachine.RequiredVersion"/> according to the server that forwards the request.</summary>
     internal int RequiredVersion { get; init; }
 

@@ -12,10 +12,10 @@ namespace RaftSim.Server;
 // 4. The keys belong to the state. A key is recorded only after Apply has returned, or the command was skipped. The table is
 //    captured, stored and replaced together with the state machine (SessionSink, DiskMachine). So a key is live exactly if the
 //    state includes its command, even after a restart, a restore or a recovery.
-// 5. No server ignores a key. See KeyGate.
+// 5. No server ignores a key. A keyed command, and the snapshots of a cluster that has used one, have kinds of their own.
 // 6. A client never hears "no effect" while an attempt may have had one. See KeyedCall.
 // 7. Neither validation nor a missing version hides a live key. Such a command enters the log as a lookup, which has no payload,
-//    never reaches the state machine and records nothing. It is refused only if its key is not live there. See also KeyGate.
+//    never reaches the state machine and records nothing. It is refused only if its key is not live there.
 
 /// <summary>The live idempotency keys, with the outcomes of their first commands.</summary>
 internal sealed class KeyTable
