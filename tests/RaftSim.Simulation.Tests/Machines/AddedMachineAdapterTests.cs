@@ -41,6 +41,25 @@ public sealed class AddedMachineAdapterTests
         Assert.Contains(replies, reply => reply is CommandReply { Result.IsEmpty: false });
     }
 
+    // The key is looked up in the log, also on the server without the state machine.
+    [Fact]
+    public void A_refused_key_is_free_after_the_last_upgrade()
+    {
+        SimWorld world = Start(upgraded: 2, leader: 0);
+        ProposeRequest keyed = _add with { Key = new("a") };
+        for (int i = 0; i < 10; i++)
+        {
+            ErrorReply error = world.Ask<ErrorReply>(i % 2, keyed);
+            Assert.Equal((Refusal, true), (error.Text, error.AwaitsUpgrade));
+        }
+
+        world.UpgradeStateMachine(2);
+        world.RunFor(Duration.Seconds(8));
+
+        Assert.Equal(world.Ask<CommandReply>(0, keyed).Index, world.Ask<CommandReply>(2, keyed).Index);
+        Assert.Equal(Added.First + 1, Read(world, 2));
+    }
+
     // Whichever server leads, a command is refused with the names of the state machine and the old server, and a query
     // sees the first state. That state wants to be woken, which must wait, too.
     [Theory]

@@ -218,13 +218,12 @@ public sealed class FailedCommandScriptTests
         ForbidSkip(cluster);
     }
 
-    // The follower stops with the command in its log, before it learns that the command is committed.
+    // The follower stops with the cluster's first failed command in its log, before it learns that the command is committed.
     [Theory]
     [Seeds]
     public void After_a_graceful_stop_a_server_promises_what_it_has_not_reached(ulong seed)
     {
         TimedCluster cluster = Form(seed);
-        RequireFailure(cluster, cluster.Send(Leader, Overflow));
         LogIndex before = cluster.Write();
         cluster.World.RunFor(Soon);
         SimRequest command = cluster.Send(Leader, Overflow);
@@ -242,7 +241,7 @@ public sealed class FailedCommandScriptTests
     public void A_graceful_stop_lets_no_server_promise_what_it_has_completed(ulong seed)
     {
         TimedCluster cluster = Form(seed, hasSnapshots: false);
-        RequireFailure(cluster, cluster.Send(Leader, Overflow));
+        cluster.Write();
         cluster.World.RunFor(Soon);
         if (seed % 2 == 0)
         {
@@ -261,18 +260,21 @@ public sealed class FailedCommandScriptTests
         cluster.Loses = null;
         cluster.World.Restart(cluster.Follower);
         RequireStop(cluster, cluster.Follower, "may have applied it before its restart");
-        ForbidSkip(cluster, skipped: 1);
+        ForbidSkip(cluster);
     }
 
-    // Release 0.13.0 would refuse the log.
+    // A record would precede the batch that forms a cluster, and the directory would no longer count as unused.
     [Fact]
-    public void A_graceful_stop_is_not_recorded_before_a_command_has_failed()
+    public void A_server_without_a_log_records_no_stop()
     {
         TimedCluster cluster = Form(seed: 1);
-        cluster.Write();
-        ServerNode follower = cluster.World.Node(cluster.Follower);
-        StopGracefully(cluster, cluster.Follower);
-        Assert.False(follower.Skips.Promises.HasStopped);
+        cluster.World.Wipe(cluster.Other);
+        cluster.Loses = (_, to, _) => to == cluster.Other;
+        cluster.World.Restart(cluster.Other);
+        cluster.World.RunFor(Soon);
+        ServerNode empty = cluster.World.Node(cluster.Other);
+        StopGracefully(cluster, cluster.Other);
+        Assert.False(empty.Skips.Promises.HasStopped);
     }
 
     [Theory]

@@ -63,8 +63,11 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     /// <summary>The state machine calls that are skipped, or about to be.</summary>
     public SkipState Skips { get; } = new(options.SkipCommands);
 
-    /// <summary>Whether a graceful stop must still record how far the state machine has got.</summary>
-    public bool NeedsStopRecord => UndoesCommands && Skips.HasAutomatic && !Skips.Promises.HasStopped;
+    /// <summary>
+    /// Whether a graceful stop must still record how far the state machine has got. An empty log stays empty, so that its
+    /// directory still counts as unused.
+    /// </summary>
+    public bool NeedsStopRecord => UndoesCommands && !HasEmptyLog && !Skips.Promises.HasStopped;
 
     /// <summary>The server's id; none until the data directory has been read.</summary>
     public ServerId Id { get; private set; }

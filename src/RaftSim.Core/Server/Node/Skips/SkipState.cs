@@ -36,9 +36,6 @@ internal sealed class SkipState(string setting)
     /// <summary>The agreed skips that an operator has asked for.</summary>
     public IEnumerable<Skip> Manual => Agreed.Where(static skip => !skip.IsAutomatic);
 
-    /// <summary>Whether an automatic skip is agreed. Releases up to 0.13.0 cannot read the data from then on.</summary>
-    public bool HasAutomatic => Array.Exists(Agreed, static skip => skip.IsAutomatic);
-
     /// <summary>The part of <see cref="Agreed"/> that is announced.</summary>
     public SkipList Announced => new SkipList(Agreed, Floor).Shorten(new(ulong.MaxValue), SkipList.AnnouncedMax);
 
