@@ -108,11 +108,11 @@ public abstract record CommonServerOptions : ConsensusOptions
 
     /// <summary>
     /// The memory for log entries, in bytes; each counts as its size plus 64 bytes. Older entries are read back from disk when
-    /// they are needed. Four large entries may exceed it. At least 4 KiB; default 16 MiB. Only for the built-in engine.
+    /// they are needed. Four large entries may exceed it. At least 4 KiB; default 16 MiB.
     /// </summary>
     /// <remarks>
-    /// It also limits replication: a leader has at most a quarter of this amount in flight to each follower. Raise it if you send
-    /// large commands over links with a high latency.
+    /// With the built-in engine, it also limits replication: a leader has at most a quarter of this amount in flight to each
+    /// follower. Raise it if you send large commands over links with a high latency.
     /// </remarks>
     [Setting(SettingGroup.Storage, "Bytes of log entries kept in memory; older ones are read back from the disk",
         Min = 4 << 10, Placeholder = "BYTES")]

@@ -4,6 +4,10 @@ namespace RaftSim.Server;
 /// An operator's request for a new cluster. It is stored in the server's data directory, so that it is lost together with the
 /// data, which no setting is.
 /// </summary>
+/// <remarks>
+/// Unlike a disk's operations, these calls block the server's loop. A server makes them only while its log is empty, and once
+/// afterwards. So a request is withdrawn durably before the server handles its next input.
+/// </remarks>
 internal interface IInitRequest
 {
     /// <summary>The data directory as an argument for a shell, for advice.</summary>
