@@ -35,7 +35,7 @@ internal sealed class BuiltInCheckers(World world)
     ];
 
     /// <summary>Returns the checkers of what a state machine and its clients can observe.</summary>
-    public IChecker[] OfStateMachines() => [.. Basic(), .. StateMachineCheckers(), NewStateCoverage()];
+    public IChecker[] OfStateMachines() => [.. Basic(), .. StateMachineCheckers()];
 
     /// <summary>Returns all checkers.</summary>
     public IChecker[] All()
@@ -46,9 +46,11 @@ internal sealed class BuiltInCheckers(World world)
         [
             registry, new SingleVotePerTerm(world.IsClone), .. Basic(), .. LogCheckers(), .. StateMachineCheckers(), settings,
             .. AutopilotCheckers(settings, registry), .. StepCheckers(), .. LivenessCheckers(), .. ReplyCheckers(settings),
-            NewStateCoverage(),
         ];
     }
+
+    /// <summary>Returns the listener for rare states, which checks nothing. Only our own campaigns report them.</summary>
+    public StateCoverage NewStateCoverage() => new(world.ServerCount, () => world.Now, number => ViewOf(world.At(number)));
 
     private IChecker[] LogCheckers() =>
     [
@@ -110,8 +112,6 @@ internal sealed class BuiltInCheckers(World world)
     }
 
     private ReplicaComparison NewReplicaComparison() => new(world, world.Commands, world.StateDirectories.Scratch);
-
-    private StateCoverage NewStateCoverage() => new(world.ServerCount, () => world.Now, Contacts.ViewOf);
 
     private bool AreClocksInBounds() =>
         Array.TrueForAll(world.Servers, server => server.Options.ClockDriftPpmMax >= world.Options.DriftPpmMax);

@@ -10,7 +10,7 @@ internal sealed class WorldCheckers(WorldListeners listeners)
     /// <summary>All checkers, in the order in which they see each step.</summary>
     public IReadOnlyList<IChecker> All => _all;
 
-    /// <summary>Subscribes checkers to the world. That must happen before it starts.</summary>
+    /// <summary>Subscribes checkers to the world. That must happen before it runs.</summary>
     public void Add(params IEnumerable<IChecker> checkers)
     {
         foreach (IChecker checker in checkers)

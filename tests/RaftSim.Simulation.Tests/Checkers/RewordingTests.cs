@@ -31,7 +31,7 @@ public sealed class RewordingTests
 
     private static SimulationResult Run(ulong seed, Func<string, string>? reword)
     {
-        SimWorld world = SimWorld.Swarm(seed);
+        SimWorld world = SimWorld.Swarm(seed).WithStateCoverage();
         world.Parts.Calls.RewriteText = reword;
         return world.Run(Duration.Seconds(60));
     }

@@ -41,7 +41,7 @@ public sealed class StatesReachedTests
         StatesReached reached = default;
         for (ulong seed = 4_000; seed < 4_030; seed++)
         {
-            reached = reached.Union(SimWorld.Swarm(seed).Run(Duration.Seconds(20)).RequireSuccess().Reached);
+            reached = reached.Union(SimWorld.Swarm(seed).WithStateCoverage().Run(Duration.Seconds(20)).RequireSuccess().Reached);
         }
 
         Assert.True(reached.Count >= 60, $"{reached}: missing are {string.Join(", ", reached.Missing)}");

@@ -50,6 +50,7 @@ public sealed class PolicyWorldTests
             Newcomers = 3,
             Configure = (server, options) => server < 3 ? options : options with { Version = "0.2.0" },
         });
+        world.WithStateCoverage();
         Assert.True(world.RunUntil(() => world.Voters() == "0 1 2", Duration.Seconds(20)));
         world.RunFor(Duration.Seconds(30));
         Assert.Equal("0 1 2", world.Voters());
@@ -85,6 +86,7 @@ public sealed class PolicyWorldTests
         {
             Configure = (server, options) => Script.InZone($"z{server % 3}", options),
         });
+        world.WithStateCoverage();
         Assert.True(world.RunUntil(() => world.Leader is int leader && world.Voters() is { Length: 5 }, Duration.Seconds(60)));
         int lost = Enumerable.Range(0, 5).Single(server => server % 3 == 2);
         world.Crash(lost);

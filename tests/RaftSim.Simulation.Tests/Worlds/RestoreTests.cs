@@ -135,7 +135,7 @@ public sealed class RestoreTests
         {
             reached = reached.Union(SimWorld
                 .Swarm(seed, 3, FaultPlan.Of(FaultKind.Restore, FaultKind.Crash, FaultKind.Transfer, FaultKind.Isolate))
-                .Run(Duration.Seconds(60)).RequireSuccess().Reached);
+                .WithStateCoverage().Run(Duration.Seconds(60)).RequireSuccess().Reached);
         }
 
         Assert.True(reached.Contains(SimState.StateRestored));

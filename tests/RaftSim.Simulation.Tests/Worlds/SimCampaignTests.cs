@@ -70,7 +70,7 @@ public sealed class SimCampaignTests
         List<SimulationResult> results = [];
         for (ulong seed = 1; seed <= 6; seed++)
         {
-            SimulationResult result = new SimWorld(seed, servers: 3)
+            SimulationResult result = new SimWorld(seed, servers: 3).WithStateCoverage()
                 .WithFaults(FaultPlan.Of(FaultKind.Crash)).Run(Duration.Seconds(10));
             results.Add(seed is 3 or 5
                 ? result with { Violation = new Violation("mine", Duration.Zero, "it is so") }

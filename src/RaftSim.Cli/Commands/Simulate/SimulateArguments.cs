@@ -107,7 +107,7 @@ internal sealed record SimulationRequest(
         SimOptions Prepare(SimOptions drawn) => (Adjust?.Invoke(drawn) ?? drawn) with { IsInCampaign = IsRange };
         SimWorld world = SwarmWorlds.MakeSwarm(seed, Servers, Zones, Faults, SwarmTraits.None, Prepare).AdjustedBy(AdjustOption);
         world.Trace = trace;
-        return IsRange ? world : world.WithRequirements(Requirements);
+        return IsRange ? world.WithStateCoverage() : world.WithRequirements(Requirements);
     }
 }
 
