@@ -1,4 +1,6 @@
-namespace RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation;
 
 /// <summary>
 /// Records what was committed at each index, and the term of the first server that reported it. The world needs this

@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Checkers;
+namespace RaftSim.Simulation;
 
 /// <summary>The data that a checker keeps for each server, by the server's number. Entries are created lazily.</summary>
 /// <typeparam name="T">The data for one server.</typeparam>

@@ -1,4 +1,6 @@
-namespace RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation;
 
 /// <summary>
 /// Caches, by index, the latest prefix hash of any log. Most logs have the same entries, and a server rereads its whole log

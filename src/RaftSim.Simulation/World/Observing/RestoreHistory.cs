@@ -4,7 +4,7 @@ using RaftSim.Autopilot;
 using RaftSim.Server;
 using RaftSim.Wire;
 
-namespace RaftSim.Simulation.Checkers;
+namespace RaftSim.Simulation;
 
 /// <summary>
 /// Finds the restores that the committed log completes, by the rules of docs/internals/STORAGE.md: parts in order, all steps in

@@ -1,4 +1,4 @@
-namespace RaftSim.Simulation.Checkers;
+namespace RaftSim.Simulation;
 
 /// <summary>A server that a recovery has removed, and that runs with its old disk again.</summary>
 /// <param name="Number">The number of the server.</param>

@@ -1,6 +1,6 @@
 using RaftSim.Raft;
 
-namespace RaftSim.Simulation.Checkers;
+namespace RaftSim.Simulation;
 
 /// <summary>
 /// An immutable boxed status that checkers can retain without copying. The struct is large, and nearly every step changes it.
