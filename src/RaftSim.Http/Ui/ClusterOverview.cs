@@ -134,6 +134,12 @@ internal sealed record ServerOverview
     /// <summary>The consequences of removing it; empty unless <see cref="ClusterOverview.IsReported"/>.</summary>
     public IReadOnlyList<string> RemovalCosts { get; init; } = [];
 
+    /// <summary>Why it cannot become the leader; empty if it can.</summary>
+    public string TransferObstacle { get; init; } = "";
+
+    /// <summary>The consequences of making it the leader; empty unless <see cref="ClusterOverview.IsReported"/>.</summary>
+    public IReadOnlyList<string> TransferCosts { get; init; } = [];
+
     /// <summary>Its redundancy zone; empty for none.</summary>
     public string Zone { get; init; } = "";
 

@@ -147,6 +147,10 @@ internal sealed class ClusterStatus
         _ => $"{QueriedServer} knows none",
     };
 
+    /// <summary>Whether the queried server considers a server alive.</summary>
+    public bool IsAlive(StatusServer server) =>
+        Facts.Servers.Any(one => one.Label == server.Label && one.MemberStatus is "alive");
+
     /// <summary>Returns a number with its noun.</summary>
     public static string Plural(int number, string noun) => Invariant($"{number} {noun}{(number == 1 ? "" : "s")}");
 

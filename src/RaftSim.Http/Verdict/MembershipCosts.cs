@@ -3,7 +3,7 @@ using static System.FormattableString;
 
 namespace RaftSim.Http.Verdict;
 
-/// <summary>Says what a change of membership would do to the cluster.</summary>
+/// <summary>Says what a change of membership or of the leader would do to the cluster.</summary>
 internal static class MembershipCosts
 {
     /// <summary>Says why the leader would refuse to remove a server of the Raft configuration; empty if it would not.</summary>
@@ -51,6 +51,30 @@ internal static class MembershipCosts
         {
             yield return $"{server.Name} keeps running outside the cluster. To remove and stop it, run "
                 + "\"raftsim server leave\" with its HTTP address in -address.";
+        }
+    }
+
+    /// <summary>Says why a server of the Raft configuration cannot become the leader; empty if it can.</summary>
+    public static string ObstacleToTransfer(ClusterStatus status, StatusServer server) => server switch
+    {
+        _ when server.Name == status.Leader => $"{server.Name} is the leader already.",
+        { IsVoter: false } => $"{server.Name} cannot take over: it has no vote.",
+        _ when !status.IsAlive(server) => $"{server.Name} cannot take over: it does not respond.",
+        _ => "",
+    };
+
+    /// <summary>Returns the consequences of transferring the leadership to a server; empty without a health report.</summary>
+    public static IEnumerable<string> OfTransfer(ClusterStatus status, StatusServer server)
+    {
+        if (!status.HasHealthReport || ObstacleToTransfer(status, server) is not "")
+        {
+            yield break;
+        }
+
+        yield return $"Writes pause briefly while {server.Name} takes over from {status.Leader}.";
+        if (server.IsFailing)
+        {
+            yield return $"{server.Name} is unhealthy: it may not be able to take over. In that case nothing changes.";
         }
     }
 

@@ -1,4 +1,4 @@
-// What the live page says of the cost of an action: decided by functions without a page.
+// What the live page says of the cost of new settings: decided by functions without a page.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -20,13 +20,6 @@ const Settings = {
   EnableRedundancyZones: false, DisableUpgradeMigration: false, EnableCustomUpgrades: false,
 };
 
-const Transfers = [
-  ["VVV", 1, { costs: ["Writes pause briefly while s2 takes over from s1."] }],
-  ["VVV", 0, { obstacle: "s1 is the leader already." }],
-  ["VvV", 1, { obstacle: "s2 cannot take over: it does not respond." }],
-  ["VNV", 1, { obstacle: "s2 cannot take over: it has no vote." }],
-];
-
 const Changes = [
   [{ LastContactThreshold: "1m0.5s", MaxTrailingLogs: "251", ServerStabilizationTime: "1m" }, /^$/],
   [{ LastContactThreshold: "900µs" }, /for 900µs counts as unhealthy.*health check/],
@@ -40,12 +33,6 @@ const Changes = [
 
 test("The costs follow from the state", () => withCluster(1, ([server]) =>
   withPage(`${server.url}/ui/`, Looks.light, async page => {
-    for (const [servers, which, expected] of Transfers) {
-      const cost = await page.evaluate(
-        async ([now, i]) => (await import("./cost.js")).costOfTransfer(now, now.Servers[i]), [stateOf(servers), which]);
-      assert.deepEqual(cost, expected);
-    }
-
     for (const [change, cost] of Changes) {
       const costs = await page.evaluate(
         async all => (await import("./cost.js")).costOfSettings(...all), [stateOf("VVV"), Settings, { ...Settings, ...change }]);

@@ -1,9 +1,7 @@
-// What an action costs the cluster, shown before it is done. Pure functions. The verdict has the costs of a change of membership.
+// What an action costs the cluster, shown before it is done. Pure functions. The verdict has the costs of an action on a server.
+// Those of the settings are found here, because they depend on values that only the form has.
 
 import { count, millisecondsOf, obstacleText, shortListText, whyNoChange } from "./words.js";
-
-// The default of LastContactThreshold.
-const UsualContact = 200;
 
 // The costs of an action on a server, or its obstacle.
 function about(now, { Id, Name }, describe) {
@@ -20,20 +18,8 @@ function about(now, { Id, Name }, describe) {
 export const costOfRemoval = (now, chosen) => about(now, chosen, server =>
   ({ obstacle: server.RemovalObstacle, costs: [...now.Verdict.Precautions, ...server.RemovalCosts] }));
 
-export const costOfTransfer = (now, chosen) => about(now, chosen, server => {
-  if (server.Id === now.Leader) {
-    return { obstacle: `${server.Name} is the leader already.` };
-  }
-  if (!server.Votes || !server.Answers) {
-    return { obstacle: `${server.Name} cannot take over: it ${server.Votes ? "does not respond" : "has no vote"}.` };
-  }
-  const leader = now.Servers.find(other => other.Id === now.Leader);
-  const costs = [`Writes pause briefly while ${server.Name} takes over${leader ? ` from ${leader.Name}` : ""}.`];
-  if (server.IsFailing) {
-    costs.push(`${server.Name} is unhealthy: it may not be able to take over. In that case nothing changes.`);
-  }
-  return { costs };
-});
+export const costOfTransfer = (now, chosen) => about(now, chosen, server =>
+  ({ obstacle: server.TransferObstacle, costs: server.TransferCosts }));
 
 /** Why no server can be joined; empty if one can. A server without a cluster needs no leader, because it joins the other one. */
 export const whyNoJoin = now => now.Servers.length === 0 ? obstacleText(now) : whyNoChange(now);
@@ -94,8 +80,8 @@ function costOfStrictness(now, before, after) {
   if (silence < millisecondsOf(before.LastContactThreshold)) {
     const late = followers.filter(server => server.Contact > silence).map(server => server.Name);
     costs.push(`A server that has not heard from the leader for ${after.LastContactThreshold} counts as unhealthy, `
-      + "even if it is running. "
-      + (late.length > 0 ? `That was true of ${shortListText(late)} when you chose Save.` : `The default is ${UsualContact}ms.`));
+      + "even if it is running."
+      + (late.length > 0 ? ` That was true of ${shortListText(late)} when you chose Save.` : ""));
   }
   if (Number(after.MaxTrailingLogs) < Number(before.MaxTrailingLogs)) {
     costs.push(`A server that is more than ${after.MaxTrailingLogs} log entries behind is unhealthy, even if it is running.`);

@@ -69,6 +69,19 @@ public sealed class ClusterStatusTests
         Assert.Empty(MembershipCosts.OfRemoval(status, removed));
     }
 
+    [Theory]
+    [InlineData("VVV", "s2", "", "Writes pause briefly while s2 takes over from s1.")]
+    [InlineData("VVV", "s1", "s1 is the leader already.", null)]
+    [InlineData("VvV", "s2", "s2 cannot take over: it does not respond.", null)]
+    [InlineData("VNV", "s2", "s2 cannot take over: it has no vote.", null)]
+    public void A_transfer_has_either_an_obstacle_or_a_consequence(string servers, string name, string obstacle, string? cost)
+    {
+        ClusterStatus status = new(FactsOf(servers));
+        StatusServer target = status.Peers.Single(server => server.Name == name);
+        Assert.Equal(obstacle, MembershipCosts.ObstacleToTransfer(status, target));
+        Assert.Equal(cost, MembershipCosts.OfTransfer(status, target).SingleOrDefault());
+    }
+
     [Fact]
     public void A_removal_that_leaves_unhealthy_voters_may_stop_the_cluster()
     {
