@@ -133,7 +133,8 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
 
     private OperatorApiOptions ReadOptions(SettingValues values)
     {
-        OperatorApiOptions options = new() { ServesPrometheus = values.Flag(KnownSettings.HttpPrometheus) };
+        OperatorApiOptions options = new();
+        ServerSettings.Set(values, options);
         ServerSettings.Set(values, options.Limits);
         values.ThrowIfInvalid(options.Limits);
         access.Apply(options.Access);

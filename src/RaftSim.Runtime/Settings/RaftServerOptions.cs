@@ -35,6 +35,7 @@ public sealed record RaftServerOptions : CommonServerOptions
     /// Whether the server has no <see cref="DataFolder"/>, and loses everything when it stops. If it knows no other server, it
     /// forms a cluster alone, and logs a warning. Default: no.
     /// </summary>
+    [Setting(SettingGroup.General, "Keep everything in memory")]
     public bool Ephemeral { get; set; }
 
     /// <summary>

@@ -41,6 +41,7 @@ internal static class DeclaredSettings
             .. Of(server),
             .. Of(server.InitialAutopilot, path: $"{nameof(server.InitialAutopilot)}."),
             .. Of(server.Tls, "tls-", $"{nameof(server.Tls)}."),
+            .. Of(new OperatorApiOptions(), path: $"{nameof(OperatorApiOptions)}."),
             .. Of(new HttpLimits(), "http-", $"{nameof(OperatorApiOptions)}.{nameof(OperatorApiOptions.Limits)}."),
         ];
         ILookup<string, Setting> byTitle = declared.ToLookup(static one => one.Group, StringComparer.Ordinal);

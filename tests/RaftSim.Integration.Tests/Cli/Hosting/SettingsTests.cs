@@ -55,10 +55,12 @@ public sealed class SettingsTests : IDisposable
         ServerSettings.Set(values, limits);
         TlsOptions tls = new();
         ServerSettings.Set(values, tls);
+        OperatorApiOptions api = new();
+        ServerSettings.Set(values, api);
 
         AssertEach(given, one =>
         {
-            object owner = new object[] { options, options.InitialAutopilot, limits, tls }.Single(one.Key.BelongsTo);
+            object owner = new object[] { options, options.InitialAutopilot, limits, tls, api }.Single(one.Key.BelongsTo);
             object? value = one.Key.Property!.GetValue(owner);
             Assert.Equal(one.Value, string.Create(CultureInfo.InvariantCulture, $"{value}"), ignoreCase: true);
         });
