@@ -8,7 +8,7 @@ using RaftSim.Server;
 namespace RaftSim.Benchmarks;
 
 /// <summary>
-/// Compares a command that throws with one that succeeds, on three servers in one process that sync every write. The time of a
+/// Compares a failed command with one that succeeds, on three servers in one process that sync every write. The time of a
 /// failed command is also how long other commands wait, because each server loads its snapshot and replays its log.
 /// </summary>
 [MemoryDiagnoser(displayGenColumns: false)]
@@ -74,7 +74,7 @@ public partial class FailedCommandBenchmarks : IAsyncDisposable
     [Benchmark(Description = "a command that succeeds", Baseline = true)]
     public Task SucceedAsync() => ApplyAsync(new(0, 1, 1));
 
-    [Benchmark(Description = "a command that throws")]
+    [Benchmark(Description = "a failed command")]
     public async Task FailAsync()
     {
         ServerReply reply = await SendAsync(new(0, 1, decimal.MaxValue));

@@ -43,13 +43,13 @@ public sealed record SimOptions
     public Func<IStateMachine>? UpgradedStateMachine { get; init; }
 
     /// <summary>
-    /// A poison command, on which the state machine throws. It replaces about one in a hundred commands of the workload, and
+    /// A failed command, on which the state machine throws. It replaces about one in a hundred commands of the workload, and
     /// fails alone. A server that stops at it is restarted with the setting that its error message names. Default:
     /// <see langword="null"/>, for no such command.
     /// </summary>
     public ReadOnlyMemory<byte>? FatalCommand { get; init; }
 
-    /// <summary>The share of <see cref="ThrowingCommands"/>. They need a <see cref="FatalCommand"/>.</summary>
+    /// <summary>The share that <see cref="FailedCommandInjector"/> makes fail. It needs a <see cref="FatalCommand"/>.</summary>
     internal int ThrowsPerMille { get; init; }
 
     /// <summary>

@@ -108,7 +108,7 @@ internal sealed class ClusterStatus
         StatusVerdict.Degraded when Facts.OwnReasonKind is Split || HasMissedRecovery =>
             "Degraded: the cluster has split, and the writes of its sides may differ",
         StatusVerdict.Degraded when Facts.PendingSkip is not null =>
-            "Degraded: servers wait to skip a poison command, and apply nothing meanwhile",
+            "Degraded: servers wait to skip a failed command, and apply nothing meanwhile",
         StatusVerdict.Degraded when Causes.Length == 0 =>
             $"Degraded: {Plural(Facts.RemovedServers.Count, "removed server")} still running",
         StatusVerdict.Degraded =>

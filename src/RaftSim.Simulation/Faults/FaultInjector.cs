@@ -129,7 +129,7 @@ internal sealed class FaultInjector(World world, FaultPlan plan, Duration durati
     /// <summary>Ends the fault phase: stops new faults and heals the active ones.</summary>
     public void Stop()
     {
-        world.ThrowingCommands.End();
+        world.FailedCommandInjector.End();
         _isStopped = true;
         EndAll();
     }

@@ -307,7 +307,7 @@ internal sealed class SeedRun
 
     private void RunWithFaults()
     {
-        // A fatal command stops a cluster until all of its servers are back.
+        // A failed command stops a cluster until all of its servers are back.
         bool expectsProgress = Workload.HasSteadyWrites && _world.Filter.HasEveryRequest
             && (_world.Options.FatalCommand is null || !_world.Commands.HasCustomCommands) && _world.Options.ThrowsPerMille == 0;
         bool isChecked = expectsProgress && _world.Options.ChecksClusterLiveness
@@ -329,7 +329,7 @@ internal sealed class SeedRun
     // The cluster must recover, and all of its features must work again.
     private void RequireRecovery()
     {
-        _world.ThrowingCommands.RemoveLostMembers();
+        _world.FailedCommandInjector.RemoveLostMembers();
         _liveness = NewLiveness();
         _liveness.Check();
         WakeUpCheck.Require(_world);

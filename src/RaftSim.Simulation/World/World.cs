@@ -36,7 +36,7 @@ internal sealed class World : IReadOnlyWorld
         Clones = new(this);
         Membership = new(this);
         Versions = new(this);
-        ThrowingCommands = new(this);
+        FailedCommandInjector = new(this);
         Calls = new(this);
         Commands = new(this);
         Network = NewNetwork([.. Addresses.Peers.Select(static peer => peer.Address)]);
@@ -176,7 +176,7 @@ internal sealed class World : IReadOnlyWorld
 
     public Versions Versions { get; }
 
-    public ThrowingCommands ThrowingCommands { get; }
+    public FailedCommandInjector FailedCommandInjector { get; }
 
     public SimClients Clients { get; }
 

@@ -13,7 +13,7 @@ public sealed class FatalCommandTests
     private static readonly Duration _patience = Duration.Seconds(30);
 
     [Fact]
-    public void Fatal_commands_are_skipped_under_all_faults()
+    public void Failed_commands_are_skipped_under_all_faults()
     {
         bool hasSkipped = false;
         foreach (ulong seed in FaultSeeds.Take(Repeats.Of(3, 150)))
@@ -41,7 +41,7 @@ public sealed class FatalCommandTests
             SimWorld world = SimWorld.Swarm(seed, static options => options with
             {
                 StateMachine = static () => new TallyMachine { Services = new(TallyFeatures.Events | TallyFeatures.Wakes) },
-                FatalCommand = TallyServices.FatalCommand,
+                FatalCommand = TallyServices.FailedCommand,
                 ThrowsPerMille = 30,
             });
             world.Run(Duration.Seconds(20)).RequireSuccess();
@@ -141,7 +141,7 @@ public sealed class FatalCommandTests
         return world;
     }
 
-    // The fatal command changes the state before it throws.
+    // The failed command changes the state before it throws.
     private sealed class Sum(Func<bool> throws) : SimpleStateMachine
     {
         public byte Total { get; private set; }

@@ -10,7 +10,7 @@ namespace RaftSim.Simulation.Tests.Machines;
 public sealed class ServiceCheckTests
 {
     private const TallyFeatures Everything = TallyFeatures.Events | TallyFeatures.Wakes | TallyFeatures.Checksum
-        | TallyFeatures.Validation | TallyFeatures.SlowQueries | TallyFeatures.FatalCommand;
+        | TallyFeatures.Validation | TallyFeatures.SlowQueries | TallyFeatures.FailedCommand;
 
     [Fact]
     public void Default_worlds_use_every_service()
@@ -94,7 +94,7 @@ public sealed class ServiceCheckTests
         SimWorld world = new(1, 3, new SimOptions
         {
             StateMachine = () => new TallyMachine { Services = new(features) },
-            FatalCommand = TallyServices.FatalCommand,
+            FatalCommand = TallyServices.FailedCommand,
             Configure = (_, options) => options with { AutopilotStateInterval = stateInterval },
             CheckersOf = one =>
             [

@@ -195,7 +195,7 @@ public sealed class StateOnDiskTests
     [Theory]
     [InlineData("wakes and watches", 1)]
     [InlineData("upgrades", 1)]
-    [InlineData("fatal commands", 11)]
+    [InlineData("failed commands", 11)]
     public void A_feature_works_with_a_state_on_disk(string feature, int firstSeed) => AssertEach(
         FaultSeeds.Take(Repeats.Of(1, 200)),
         seed => SimWorld.Swarm(seed + (ulong)firstSeed - 1, options => DiskServices.Of(feature, options))

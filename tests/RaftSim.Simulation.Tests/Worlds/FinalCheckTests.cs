@@ -96,7 +96,7 @@ public sealed class FinalCheckTests
         });
 
     [Fact]
-    public void A_fatal_command_that_the_story_has_not_sent_is_not_applied()
+    public void A_failed_command_that_the_story_has_not_sent_is_not_applied()
     {
         bool isOver = false;
         Workload workload = WorkloadOf(random => isOver ? Json(Fatal) : Key(random));

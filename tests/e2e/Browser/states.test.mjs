@@ -51,13 +51,13 @@ test("A program serves the page under a path prefix", t => withHosts(3, async (s
     // The servers end before they reply.
     const skipOf = () => servers.map(server => /SkipCommands=\S+(?=\s)/.exec(server.log)?.[0]).find(Boolean);
     await until(async () => {
-      await post(s1, "/poison").catch(() => null);
+      await post(s1, "/fail").catch(() => null);
       return skipOf();
     });
     const skip = skipOf();
     await Promise.all(servers.map(server => server.stop()));
     await Promise.all([s1, s2].map(server => server.start(`--Raft:${skip}`)));
-    await says(page, "headline", "Degraded: servers wait to skip a poison command");
+    await says(page, "headline", "Degraded: servers wait to skip a failed command");
     await says(page, "advice", skip);
     await row(page, "s2").getByText(/^awaits-skip/).waitFor();
     await shot(page, "pending-skip");

@@ -13,14 +13,14 @@ internal sealed class SkipConsistency : IBuiltInChecker
     /// <inheritdoc/>
     public string Name => SimApplyStage.SkipInvariantName;
 
-    /// <summary>Whether a server has skipped or applied the fatal command.</summary>
+    /// <summary>Whether a server has skipped or applied the failed command.</summary>
     public bool HasChecked => _first.Count > 0;
 
     /// <inheritdoc/>
     public void Subscribe(WorldListeners listeners) => listeners.FailingCommandEnded +=
         (server, in entry, in result) => Require(server.Number, entry.Index, result.Outcome == ApplyOutcome.Skipped);
 
-    /// <summary>Checks whether a server, like the others, skipped or applied an entry with the fatal command.</summary>
+    /// <summary>Checks whether a server, like the others, skipped or applied an entry with the failed command.</summary>
     public void Require(int server, LogIndex index, bool isSkipped)
     {
         if (!_first.TryAdd(index, (server, isSkipped)) && _first[index].IsSkipped != isSkipped)

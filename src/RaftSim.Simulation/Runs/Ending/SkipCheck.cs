@@ -4,7 +4,7 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Ending;
 
 /// <summary>
-/// Sends poison commands, which stop every server, while the world restarts each one with the skip setting from its error
+/// Sends failed commands, which stop every server, while the world restarts each one with the skip setting from its error
 /// message. Nothing may be skipped while a member is down. Then every server must serve again, also after a start without the
 /// setting, and a session must learn of the skip. A mistyped setting must cause a warning and nothing else.
 /// </summary>
@@ -38,17 +38,17 @@ internal sealed class SkipCheck(World world, Prng random) : ServiceCheck(world),
             StartWithBadSetting(RandomMember());
         }
 
-        ProposeRequest poison = new(TallyServices.FatalCommand);
+        ProposeRequest failing = new(TallyServices.FailedCommand);
         SessionReply session = (SessionReply)Retry(
             RandomMember(), static () => new OpenSessionRequest(Duration.Seconds(3_600)), static reply => reply is SessionReply);
         if (random.Chance(1, 2) && Await(IsStable, PollInterval * 20))
         {
-            SendPoisonWhileDown(RandomMember(), poison);
+            SendWhileDown(RandomMember(), failing);
         }
 
         Retry(
             RandomMember(),
-            () => poison with { Session = new SessionNumber(session.Session, 1, 1) },
+            () => failing with { Session = new SessionNumber(session.Session, 1, 1) },
             static reply => reply is ErrorReply { Kind: ServerErrorKind.Refused, Reason: ReasonCode.CommandSkipped });
         Array.ForEach(Members, server => Write(server));
 
@@ -75,14 +75,14 @@ internal sealed class SkipCheck(World world, Prng random) : ServiceCheck(world),
     }
 
     // Queries arrive meanwhile, and must keep their position among the pending entries.
-    private void SendPoisonWhileDown(int stopped, ProposeRequest poison)
+    private void SendWhileDown(int stopped, ProposeRequest failing)
     {
         _downServer = stopped;
         World.Kill(stopped);
         int[] others = [.. Members.Where(server => server != stopped)];
         if (others.Length > 0)
         {
-            World.Request(others[0], poison);
+            World.Request(others[0], failing);
         }
 
         for (int round = 0; round < 6; round++)

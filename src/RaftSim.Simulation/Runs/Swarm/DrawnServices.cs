@@ -24,17 +24,17 @@ internal static class DrawnServices
             | Drawn(ServiceKey.Validation, 250, TallyFeatures.Validation)
             | Drawn(ServiceKey.SlowQueries, 250, TallyFeatures.SlowQueries)
             | Drawn(ServiceKey.WholeItems, 300, TallyFeatures.WholeItems)
-            | Drawn(ServiceKey.FatalCommand, 300, TallyFeatures.FatalCommand);
+            | Drawn(ServiceKey.FailedCommand, 300, TallyFeatures.FailedCommand);
         Duration? syncDelay = (options.StateMachine() as DiskTallyMachine)?.SyncDelay;
-        bool hasThrowingCommands =
-            features.HasFlag(TallyFeatures.FatalCommand) && syncDelay is null && draw.PerMille(ServiceKey.ThrowingCommands, 400);
+        bool injectsFailures = features.HasFlag(TallyFeatures.FailedCommand) && syncDelay is null
+            && draw.PerMille(ServiceKey.InjectsFailedCommands, 400);
         return options with
         {
             StateMachine = () => syncDelay is { } delay
                 ? new DiskTallyMachine(delay, features)
                 : new TallyMachine { Services = new(features) },
-            FatalCommand = features.HasFlag(TallyFeatures.FatalCommand) ? TallyServices.FatalCommand : options.FatalCommand,
-            ThrowsPerMille = hasThrowingCommands ? ThrowsPerMille : options.ThrowsPerMille,
+            FatalCommand = features.HasFlag(TallyFeatures.FailedCommand) ? TallyServices.FailedCommand : options.FatalCommand,
+            ThrowsPerMille = injectsFailures ? ThrowsPerMille : options.ThrowsPerMille,
             LeaderJob = draw.PerMille(ServiceKey.Job, 250) ? static _ => [] : null,
             CheckersOf = world => [.. options.CheckersOf(world), .. ChecksOf(world, features, draw)],
         };
@@ -55,9 +55,9 @@ internal static class DrawnServices
             yield return new EventBufferCheck(world.Parts, isByBytes: draw.PerMille(ServiceKey.OverflowsByBytes, 300));
         }
 
-        if (features.HasFlag(TallyFeatures.FatalCommand))
+        if (features.HasFlag(TallyFeatures.FailedCommand))
         {
-            yield return new SkipCheck(world.Parts, draw.At(ServiceKey.FatalCommand).Stream());
+            yield return new SkipCheck(world.Parts, draw.At(ServiceKey.FailedCommand).Stream());
         }
 
         if (draw.PerMille(ServiceKey.DivergenceCheck, 200))
@@ -74,13 +74,13 @@ internal static class DrawnServices
         public const ushort Checksum = 3;
         public const ushort Validation = 4;
         public const ushort SlowQueries = 5;
-        public const ushort FatalCommand = 6;
+        public const ushort FailedCommand = 6;
         public const ushort Job = 7;
         public const ushort AlarmCheck = 8;
         public const ushort HasEventBufferCheck = 9;
         public const ushort OverflowsByBytes = 10;
         public const ushort DivergenceCheck = 11;
         public const ushort WholeItems = 20;
-        public const ushort ThrowingCommands = 50;
+        public const ushort InjectsFailedCommands = 50;
     }
 }

@@ -7,7 +7,7 @@ namespace RaftSim.Simulation;
 internal sealed class UserCommands(World world)
 {
     private const int CommandAttemptsMax = 1_000;
-    private const int CommandsPerFatal = 100;
+    private const int CommandsPerFailure = 100;
     private const int SampleQueriesMax = 64;
     private const int ExtraCommandsMax = 64;
 
@@ -50,9 +50,9 @@ internal sealed class UserCommands(World world)
     /// <summary>Returns the workload's command for a number, or the first one after it that is well-formed.</summary>
     public byte[] MakeCommand(ulong number, bool mayBeMalformed = false)
     {
-        if (mayBeMalformed && number % CommandsPerFatal == 0 && world.Options.FatalCommand is { } fatal)
+        if (mayBeMalformed && number % CommandsPerFailure == 0 && world.Options.FatalCommand is { } failing)
         {
-            return fatal.ToArray();
+            return failing.ToArray();
         }
 
         return mayBeMalformed ? Make(CustomWorkload!.Command!, "command", number) : FirstValid(CommandSource!, number);

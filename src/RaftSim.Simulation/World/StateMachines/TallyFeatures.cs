@@ -21,8 +21,8 @@ internal enum TallyFeatures
     /// <summary>Half of its queries run concurrently with commands.</summary>
     SlowQueries = 1 << 4,
 
-    /// <summary>It throws at <see cref="TallyServices.FatalCommand"/>.</summary>
-    FatalCommand = 1 << 5,
+    /// <summary>It throws at <see cref="TallyServices.FailedCommand"/>.</summary>
+    FailedCommand = 1 << 5,
 
     /// <summary>It writes only whole items into a buffer for its snapshot.</summary>
     WholeItems = 1 << 6,

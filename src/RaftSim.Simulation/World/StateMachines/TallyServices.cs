@@ -17,7 +17,7 @@ internal sealed class TallyServices(TallyFeatures features)
     private static readonly int[] _alarmMilliseconds = [0, 30, 400, 2_000];
 
     /// <summary>The command at which the state machine throws.</summary>
-    public static ReadOnlyMemory<byte> FatalCommand { get; } = "fatal"u8.ToArray();
+    public static ReadOnlyMemory<byte> FailedCommand { get; } = "fatal"u8.ToArray();
 
     /// <summary>The command that sets the alarm to <see cref="LongAlarm"/> from its time.</summary>
     public static ReadOnlyMemory<byte> AlarmCommand { get; } = "long alarm"u8.ToArray();
@@ -72,7 +72,7 @@ internal sealed class TallyServices(TallyFeatures features)
     public void Apply(in AppliedEntry entry, ulong hash)
     {
         ReadOnlySpan<byte> command = entry.Payload.Span;
-        if (InjectsException || (Has(TallyFeatures.FatalCommand) && command.SequenceEqual(FatalCommand.Span)))
+        if (InjectsException || (Has(TallyFeatures.FailedCommand) && command.SequenceEqual(FailedCommand.Span)))
         {
             throw new InvalidOperationException("the command is fatal");
         }

@@ -14,7 +14,7 @@ namespace RaftSim.Integration.Tests.Hosting;
 public sealed class CompletedTaskTests
 {
     private const int Repetitions = 10;
-    private const long Poison = 13;
+    private const long FailsAt = 13;
 
     [Theory]
     [ClassData(typeof(Engines))]
@@ -117,9 +117,9 @@ public sealed class CompletedTaskTests
         for (int i = 0; i < Repetitions; i++)
         {
             await using LocalCluster cluster = await TestBed.StartAsync(
-                servers: 1, hub: new(), stateMachine: static _ => new SumMachine(Poison) { HasNoSnapshots = true });
+                servers: 1, hub: new(), stateMachine: static _ => new SumMachine(FailsAt) { HasNoSnapshots = true });
             LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
-            Assert.IsType<ErrorReply>(await server.RequestAsync(SumMachine.Add(Poison)).DefaultTimeout());
+            Assert.IsType<ErrorReply>(await server.RequestAsync(SumMachine.Add(FailsAt)).DefaultTimeout());
 
             await (isDisposed ? cluster.DisposeAsync().AsTask() : server.StopAsync()).DefaultTimeout();
 

@@ -120,7 +120,7 @@ public sealed class ServerHostTests
         Assert.InRange(asked.Count(static request => request.IsAlive), 0, 10);
     }
 
-    // Without snapshots, nothing can undo a command that throws, so the server stops at once and reports the reason.
+    // Without snapshots, nothing can undo a failed command, so the server stops at once and reports the reason.
     [Fact]
     public async Task A_state_machine_that_fails_stops_the_server_and_leaves_the_outcome_unknown()
     {

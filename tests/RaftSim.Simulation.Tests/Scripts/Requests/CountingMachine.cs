@@ -11,7 +11,7 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// </summary>
 internal sealed class CountingMachine : SimpleStateMachine
 {
-    /// <summary>The command that throws.</summary>
+    /// <summary>The failed command.</summary>
     public const string Fatal = "fatal";
 
     /// <summary>The command that adds <see cref="OverflowNotes"/>, and then throws.</summary>

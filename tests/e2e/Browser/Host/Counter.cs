@@ -3,20 +3,20 @@ using RaftSim.Server;
 
 namespace BrowserHost;
 
-/// <summary>Counts its commands. It has no snapshots, so only an operator can skip a command that throws.</summary>
+/// <summary>Counts its commands. It has no snapshots, so only an operator can skip a failed command.</summary>
 internal sealed class Counter : IStateMachine
 {
-    /// <summary>The command that throws.</summary>
-    public const byte Poison = 13;
+    /// <summary>The failed command.</summary>
+    public const byte FailsAt = 13;
 
     private ulong _count;
 
     /// <inheritdoc/>
     public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
     {
-        if (entry.Payload.Span is [Poison])
+        if (entry.Payload.Span is [FailsAt])
         {
-            throw new InvalidOperationException("The command is poison.");
+            throw new InvalidOperationException("The command fails.");
         }
 
         Interlocked.Increment(ref _count);

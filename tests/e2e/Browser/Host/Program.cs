@@ -11,7 +11,7 @@ builder.Services.AddRaftServer(builder.Configuration.GetSection("Raft"));
 
 WebApplication app = builder.Build();
 app.MapPost("/count", (RaftClient raft) => ApplyAsync(raft, 1));
-app.MapPost("/poison", (RaftClient raft) => ApplyAsync(raft, Counter.Poison));
+app.MapPost("/fail", (RaftClient raft) => ApplyAsync(raft, Counter.FailsAt));
 app.MapPost("/drift", counter.Drift);
 RouteGroupBuilder admin = app.MapGroup("/admin/raft");
 admin.MapOperatorApi().AllowAnonymous();

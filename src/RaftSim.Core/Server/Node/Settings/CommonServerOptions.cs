@@ -165,7 +165,7 @@ public abstract record CommonServerOptions : ConsensusOptions
     public int SnapshotChunkBytes { get; set; } = 256 << 10;
 
     /// <summary>
-    /// Skips a poison command, at which the state machine throws on every server. Use the value given in the error message. The
+    /// Skips a failed command, at which the state machine throws on every server. Use the value given in the error message. The
     /// command is skipped only when all servers have been started with it. Default: empty.
     /// </summary>
     [Setting(SettingGroup.Storage, "Skips a command that stops every server; use the value given in the error",

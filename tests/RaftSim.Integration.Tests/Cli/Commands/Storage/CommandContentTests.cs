@@ -18,7 +18,7 @@ public sealed partial class CommandContentTests : IDisposable
     // After a restore from another cluster, the state machine sees indexes that are not those of the log.
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task The_error_for_a_poison_command_names_the_call_that_shows_it(string engine)
+    public async Task The_error_for_a_failed_command_names_the_call_that_shows_it(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             servers: 1, directory: Path.Combine(_directory.Path, "my data"),
@@ -26,9 +26,9 @@ public sealed partial class CommandContentTests : IDisposable
         LocalServer server = cluster.Servers[0];
         await RestoreFromAnotherClusterAsync(server);
         LogIndex seen = (await TestBed.ReplyAsync<CommandReply>(server, SumMachine.Add(1))).Index;
-        ProposeRequest poison = SumMachine.Add(200);
+        ProposeRequest failing = SumMachine.Add(200);
 
-        await server.RequestAsync(poison).DefaultTimeout();
+        await server.RequestAsync(failing).DefaultTimeout();
 
         Exception failure = await Assert.ThrowsAnyAsync<Exception>(() => cluster.Completion.DefaultTimeout());
         Match call = Suggestion().Match(failure.Message);
@@ -36,7 +36,7 @@ public sealed partial class CommandContentTests : IDisposable
         string index = call.Groups["index"].Value;
         Assert.NotEqual(seen.Next.ToString(), index);
         Assert.EndsWith(
-            $"\n  {index} base64: {Convert.ToBase64String(poison.Payload.Span)}\n",
+            $"\n  {index} base64: {Convert.ToBase64String(failing.Payload.Span)}\n",
             await InspectAsync(call.Groups["directory"].Value, $"{index}..{index}", "--content"),
             StringComparison.Ordinal);
         JsonNode shown = JsonNode.Parse(await InspectAsync(call.Groups["directory"].Value, $"{index}..{index}", "--json"))!;

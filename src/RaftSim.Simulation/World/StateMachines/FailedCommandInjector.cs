@@ -6,7 +6,7 @@ namespace RaftSim.Simulation;
 /// Makes a <see cref="TallyMachine"/> throw for some commands of the workload while faults are injected, after it has changed
 /// its state. For half of them, only the processes with a bad build throw, also when they replay the command.
 /// </summary>
-internal sealed class ThrowingCommands(World world)
+internal sealed class FailedCommandInjector(World world)
 {
     private const int BadBuildsPerMille = 600;
     private const int RemovalRoundsMax = 60;
