@@ -8,7 +8,7 @@ namespace RaftSim.Server;
 /// </summary>
 internal sealed class CloneDetector(
     ThisServer self, Reporter events, MemberDirectory members, Announcer announcer, JoinCoordinator joining,
-    MembershipReasons reasons)
+    DuplicateIds duplicates, MembershipReasons reasons)
 {
     /// <summary>Handles a message with this server's id: from a new server with the same id, from itself, or a clone.</summary>
     public void Handle(in Envelope envelope, MonoTime now)
@@ -17,7 +17,7 @@ internal sealed class CloneDetector(
             && envelope.Message.Body is Announcement other
             && (other.IsEmpty || self.HasEmptyLog || IsEitherLeader(envelope, other)))
         {
-            joining.HandleSameId(envelope, other);
+            duplicates.Report(envelope, other);
             return;
         }
 

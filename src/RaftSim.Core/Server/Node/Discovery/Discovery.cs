@@ -33,6 +33,7 @@ internal sealed class Discovery
     private readonly JoinState _joinState;
     private readonly JoinContacts _contacts;
     private readonly ClusterBootstrap _bootstrap;
+    private readonly Inquiries _inquiries;
     private MonoTime _announceAt;
     private MonoTime _peerUpdateAt = MonoTime.Never;
     private bool _hasAnnounced;
@@ -53,10 +54,14 @@ internal sealed class Discovery
         Reasons = new MembershipReasons(self, members, _contacts, Init);
         _bootstrap = new ClusterBootstrap(self, events, identities, members, log, _joinState, Init, Reasons);
         Announcer = new Announcer(self, members, outbox, _joinState, Init, _bootstrap);
+        JoinAttempts attempts = new(self, events, Reasons);
         Joining = new JoinCoordinator(
-            self, events, members, outbox, compatibility, _joinState, Init, Announcer, _contacts, Reasons);
+            self, events, members, outbox, compatibility, _joinState, Init, Announcer, _contacts, attempts, Reasons);
+        OperatorJoins = new OperatorJoins(self, Announcer, attempts, Joining);
+        _inquiries = new Inquiries(self, members, compatibility, _joinState, Announcer, _contacts, attempts);
         Misrouted = new MisroutedMessageHandler(self, events, members, outbox, _joinState, Announcer, Joining, Reasons);
-        Clones = new CloneDetector(self, events, members, Announcer, Joining, Reasons);
+        DuplicateIds duplicates = new(self, events, Announcer, _contacts, attempts, Reasons);
+        Clones = new CloneDetector(self, events, members, Announcer, Joining, duplicates, Reasons);
         Recovery = new RecoveryGuard(self, events, shutdown, Announcer, Reasons);
     }
 
@@ -67,6 +72,8 @@ internal sealed class Discovery
     public Announcer Announcer { get; }
 
     public JoinCoordinator Joining { get; }
+
+    public OperatorJoins OperatorJoins { get; }
 
     public MisroutedMessageHandler Misrouted { get; }
 
@@ -128,7 +135,7 @@ internal sealed class Discovery
             }
         }
 
-        if (TryHandleInquiry(envelope, announcement) || Joining.TryHandleInquiryResponse(envelope, announcement))
+        if (TryHandleInquiry(envelope, announcement) || _inquiries.TryHandleResponse(envelope, announcement))
         {
             return AnnouncementOutcome.None;
         }
@@ -173,6 +180,7 @@ internal sealed class Discovery
             return AnnouncementOutcome.None;
         }
 
+        OperatorJoins.HandleAnnouncement(envelope, announcement);
         Joining.HandleAnnouncement(envelope, announcement, now);
         if (RefuseIfOtherEngine(envelope, announcement) || Misrouted.RefuseIfForeignCluster(envelope, announcement)
             || Recovery.RefuseIfReplaced(envelope, announcement))
@@ -302,7 +310,7 @@ internal sealed class Discovery
         Reasons.Prune(now);
         if (_self.LeadsAlone && !_leave.IsInProgress)
         {
-            Joining.Inquire(now);
+            _inquiries.Send(now);
         }
 
         if (status.Role == RaftRole.Leader && _self.HasCustomEngine)

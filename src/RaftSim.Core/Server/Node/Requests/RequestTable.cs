@@ -67,7 +67,7 @@ internal sealed class RequestTable(
                 clients.Complete(pending, reports.DescribeAgent(now) with { Reasons = discovery.Reasons.List(now) });
                 break;
             case JoinRequest:
-                if (discovery.Joining.Continue(pending, now) is { } joined)
+                if (discovery.OperatorJoins.Continue(pending, now) is { } joined)
                 {
                     clients.Complete(pending, joined);
                 }
@@ -223,7 +223,7 @@ internal sealed class RequestTable(
     /// <summary>Returns the partial result of a request that has timed out; <see langword="null"/> for most kinds.</summary>
     public ServerReply? PartialResult(PendingRequest pending) => pending switch
     {
-        { Join: { } attempt } => discovery.Joining.Finish(attempt),
+        { Join: { } attempt } => discovery.OperatorJoins.Finish(attempt),
         { IsDeferred: true } => Proposer.Busy,
         { Request: QueryRequest { Stale: true } } when self.IsStarted && applier.IsReplaying => Replaying,
         _ => null,
