@@ -1,12 +1,5 @@
 namespace RaftSim.Server;
 
-/// <summary>Count and latency of a leader's recent commits.</summary>
-/// <param name="Window">The length of the window, which ends now.</param>
-/// <param name="Count">The number of entries committed in the window.</param>
-/// <param name="TotalLatency">The sum of their latencies.</param>
-/// <param name="MaxLatency">Their maximum latency.</param>
-internal sealed record CommitStats(Duration Window, long Count, Duration TotalLatency, Duration MaxLatency);
-
 /// <summary>
 /// Aggregates a leader's commits over a sliding ten-second window. The host measures and records them, because only it can read
 /// the clock at the end of an event-loop iteration.

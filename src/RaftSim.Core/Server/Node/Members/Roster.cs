@@ -8,12 +8,6 @@ namespace RaftSim.Server;
 // that hear from it directly. The roster stays valid for one FailureTimeout after the leader is lost. By then the remaining
 // servers have heard from each other.
 
-/// <summary>The entries of a leader's roster that have changed between two of its versions.</summary>
-/// <param name="Since">The version that the receiver must have; 0 for any.</param>
-/// <param name="Through">The receiver's version after applying the delta.</param>
-/// <param name="Members">The entries.</param>
-internal sealed record RosterDelta(ulong Since, ulong Through, IReadOnlyList<AgentMember> Members);
-
 /// <summary>
 /// The leader's member list. Followers do not hear from each other, so the leader piggybacks roster deltas on its stats requests.
 /// The statuses are informational only. The names are also used when a server is admitted.

@@ -51,9 +51,3 @@ internal sealed record LatencySample(Duration Age, Duration Latency);
 
 /// <summary>A round trip to another server.</summary>
 internal sealed record PeerRoundTrip(ServerId Peer, LatencySample Sample);
-
-/// <summary>A server's response to an <see cref="AvailabilityQuery"/>.</summary>
-/// <param name="Reply">The response.</param>
-/// <param name="SentAt">When the query was sent.</param>
-/// <param name="ReceivedAt">When the response arrived.</param>
-internal sealed record ProbeResponse(StatsReply Reply, MonoTime SentAt, MonoTime ReceivedAt);
