@@ -55,8 +55,8 @@ public static class IdempotencyKeyExtensions
     private static IdempotencyKey KeyOf(string scope, string value)
     {
         IdempotencyKey key = new($"{scope}\n{value}");
-        return key.Validate() is { } refusal
-            ? throw IdempotencyKeyHeader.Invalid($"is too long or not Unicode: together with its scope, {refusal.Text}")
+        return key.Problem() is { } problem
+            ? throw IdempotencyKeyHeader.Invalid($"is too long or not Unicode: together with its scope, {problem}")
             : key;
     }
 

@@ -34,6 +34,9 @@ public readonly record struct AppliedEntry(LogIndex Index, Term Term, WallTime T
     /// <summary>The step of a restore; <see langword="null"/> for all other commands.</summary>
     internal RestoreStep? Restore { get; init; }
 
+    /// <summary>In the commit of a restore, for a state on disk: describes the new state. It is not part of the log.</summary>
+    internal StateCheckpoint? Checkpoint { get; init; }
+
     /// <summary>
     /// The cluster's time, for leases. It is the same on all servers, is monotonic, and never runs faster than real time. It is
     /// paused while there is no leader. A recovery that drops entries sets it back to the time of the last one that it keeps.

@@ -39,7 +39,7 @@ internal static class SessionMap
         : throw new WireFormatException($"verb {command.Verb} for a session");
 
     /// <summary>Encodes a session for a snapshot.</summary>
-    public static byte[] Encode(Session session)
+    public static byte[] Encode(StoredSession session)
     {
         Proto.Session result = new()
         {
@@ -64,7 +64,7 @@ internal static class SessionMap
     }
 
     /// <summary>Decodes a session; throws <see cref="InvariantException"/> if the bytes are invalid.</summary>
-    public static Session Decode(ReadOnlyMemory<byte> bytes)
+    public static StoredSession Decode(ReadOnlyMemory<byte> bytes)
     {
         try
         {

@@ -28,7 +28,7 @@ public sealed partial class RaftClient
     public async Task<CommandReply> ApplyWithIndexAsync(
         ReadOnlyMemory<byte> command, IdempotencyKey? key, CancellationToken cancellationToken = default)
     {
-        ThrowIfFailed(key?.Validate());
+        ThrowIfFailed(key?.Problem() is { } problem ? new ErrorReply(ServerErrorKind.Refused, problem) : null);
         ProposeRequest request = new(CopyIfCancellable(command, cancellationToken)) { Key = key };
         Task<ServerReply> reply =
             key is null ? SendAsync(request, cancellationToken) : SendWithRetriesAsync(request, cancellationToken);

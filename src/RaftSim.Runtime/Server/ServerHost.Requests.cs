@@ -80,15 +80,22 @@ public sealed partial class ServerHost
     private async Task<ServerReply> AddSetupAsync(Task<ServerReply> replyTask)
     {
         ServerReply reply = await replyTask.ConfigureAwait(false);
-        string engine = _options.EngineName;
-        bool hasCustomRules = _stateMachine is { HasOwnAccessRules: true };
-        return reply is AgentReply agent
-            ? agent with
-            {
-                Setup = new(engine, _options.ToServerOptions(Address, default), _clock.StartTime, hasCustomRules),
-                Stats = _metrics.Leader.Read(_clock.Now),
-            }
-            : reply;
+        if (reply is not AgentReply agent)
+        {
+            return reply;
+        }
+
+        ServerOptions options = _options.ToServerOptions(Address, default);
+        AgentSetup setup = new(_options.EngineName, _clock.StartTime, _stateMachine is { HasOwnAccessRules: true })
+        {
+            ElectionTimeout = options.ElectionTimeout,
+            HeartbeatInterval = options.HeartbeatInterval,
+            FailureTimeout = options.FailureTimeout,
+            AutopilotStateInterval = options.AutopilotStateInterval,
+            AutopilotReconcileInterval = options.AutopilotReconcileInterval,
+            ReconciliationEnabled = options.ReconciliationEnabled,
+        };
+        return agent with { Setup = setup, Stats = _metrics.Leader.Read(_clock.Now) };
     }
 
     // Posts a call to the server. Returns an error if it is rejected.

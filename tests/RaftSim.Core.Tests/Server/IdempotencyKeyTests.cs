@@ -68,7 +68,7 @@ public sealed class IdempotencyKeyTests
     [Fact]
     public void The_default_limit_sustains_100_keys_a_second()
     {
-        KeyUse use = KeyUse.Of(new("a"), _options);
+        KeyUse use = KeyUse.Of(new("a"), _options.IdempotencyKeysMax, _options.StateLimits);
 
         Assert.True(use.KeysMax >= 100 * use.Lifetime.ToTimeSpan().TotalSeconds);
     }
@@ -78,7 +78,8 @@ public sealed class IdempotencyKeyTests
     [InlineData(24 * Hour)]
     public void The_last_retry_of_a_repeat_that_began_in_time_finds_the_key(int lifetime)
     {
-        KeyUse use = KeyUse.Of(new("a") { Lifetime = Duration.Seconds(lifetime) }, _options);
+        KeyUse use =
+            KeyUse.Of(new("a") { Lifetime = Duration.Seconds(lifetime) }, _options.IdempotencyKeysMax, _options.StateLimits);
         Duration longestCall = KeyedCall.RetryTimeout + (_options.RequestTimeout * 2);
         _machine.Apply(Entry("a", at: 0) with { Key = use });
 
@@ -267,8 +268,8 @@ public sealed class IdempotencyKeyTests
             valid with { Lifetime = Duration.Seconds(Hour - 1) },
         ];
 
-        Assert.Null(valid.Validate());
-        AssertEach(invalid, static key => Assert.Equal(ServerErrorKind.Refused, key.Validate()?.Kind));
+        Assert.Null(valid.Problem());
+        AssertEach(invalid, static key => Assert.NotNull(key.Problem()));
     }
 
     private static ErrorReply ErrorOf(ApplyResult result) =>

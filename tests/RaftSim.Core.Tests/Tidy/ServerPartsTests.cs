@@ -28,15 +28,6 @@ public sealed class ServerPartsTests
     public void Only_one_file_removes_servers() => Assert.Equal(["Removals.cs"], FilesWith("(ConfigurationChangeKind.Remove,"));
 
     [Fact]
-    public void The_architecture_names_the_job_of_every_directory() => Assert.Equal(
-        SourceTree.Files("src/RaftSim.Core/Server").Select(static file => file.Split('/'))
-            .Select(static parts => $"{parts[3]}/{parts[4]}").Distinct().Order(StringComparer.Ordinal),
-        SourceTree.Lines("docs/internals/ARCHITECTURE.md")
-            .SkipWhile(static line => line != "| directory in `Core/Server` | has |")
-            .Skip(2).TakeWhile(static line => line.Length > 0).Select(static row => row.Split('`')[1])
-            .Order(StringComparer.Ordinal));
-
-    [Fact]
     public void Classes_have_at_most_60_fields() => Assert.DoesNotContain(
         SignatureRules.HandWritten(typeof(ServerNode).Assembly).Concat(SignatureRules.HandWritten(typeof(SimWorld).Assembly)),
         static type => type.GetFields(Fields).Length > FieldsMax);

@@ -1,9 +1,7 @@
-using System.Text.RegularExpressions;
-
 namespace RaftSim.Core.Tests.Tidy;
 
 /// <summary>Tests that each directory of the simulator uses only those below it, as ARCHITECTURE.md describes them.</summary>
-public sealed partial class SimulatorLayerTests
+public sealed class SimulatorLayerTests
 {
     private const string Project = "src/RaftSim.Simulation";
 
@@ -17,9 +15,9 @@ public sealed partial class SimulatorLayerTests
     {
         foreach (string file in Files)
         {
-            foreach (Match type in SourceTree.Lines(file).SelectMany(static line => Declaration().Matches(line)))
+            foreach (string type in TypeNames.DeclaredIn(SourceTree.Lines(file)))
             {
-                _layerOfType[type.Groups["name"].Value] = LayerOf(file);
+                _layerOfType[type] = LayerOf(file);
             }
         }
     }
@@ -38,7 +36,7 @@ public sealed partial class SimulatorLayerTests
     public void Checkers_cannot_act_on_the_world() => Assert.Equal(
         [$"{Project}/Checkers/BuiltInCheckers.cs"],
         SourceTree.Files($"{Project}/Checkers")
-            .Where(static file => SourceTree.Lines(file).SelectMany(NamesIn).Contains("World")));
+            .Where(static file => TypeNames.UsedIn(SourceTree.Lines(file)).Contains("World")));
 
     [Theory]
     [InlineData("World", "private IChecker? _checker;", 1)]
@@ -52,22 +50,8 @@ public sealed partial class SimulatorLayerTests
 
     private static int LayerOf(string file) => Array.IndexOf(_layers, file.Split('/')[2]);
 
-    private static IEnumerable<string> NamesIn(string line) =>
-        Name().Matches(NoCode().Replace(line, "")).Select(static name => name.Value);
-
-    [GeneratedRegex(
-        @"^(public|internal) [a-z ]*(class|struct|interface|enum|record) (?<name>[A-Z]\w+)", RegexOptions.ExplicitCapture)]
-    private static partial Regex Declaration();
-
-    // Comments, texts without interpolation, and the members of an enumeration.
-    [GeneratedRegex(@"//.*|""[^""{]*""|^    \w+( = \d+)?,$", RegexOptions.ExplicitCapture)]
-    private static partial Regex NoCode();
-
-    [GeneratedRegex(@"(?<![\w.])[A-Z]\w+")]
-    private static partial Regex Name();
-
     private IEnumerable<string> UpwardUses(string file, string[] lines) =>
-        from name in lines.SelectMany(NamesIn).Distinct()
+        from name in TypeNames.UsedIn(lines)
         where _layerOfType.GetValueOrDefault(name) > LayerOf(file)
         select $"{file} uses {name}";
 }

@@ -134,13 +134,13 @@ internal static class AgentBody
     {
         json.Name("RaftSim");
         json.BeginObject();
-        json.Text("AutopilotReconcileInterval", setup.Options.AutopilotReconcileInterval.ToString());
-        json.Bool("AutopilotReconciliation", setup.Options.ReconciliationEnabled);
-        json.Text("AutopilotStateInterval", setup.Options.AutopilotStateInterval.ToString());
-        json.Text("ElectionTimeout", setup.Options.ElectionTimeout.ToString());
+        json.Text("AutopilotReconcileInterval", setup.AutopilotReconcileInterval.ToString());
+        json.Bool("AutopilotReconciliation", setup.ReconciliationEnabled);
+        json.Text("AutopilotStateInterval", setup.AutopilotStateInterval.ToString());
+        json.Text("ElectionTimeout", setup.ElectionTimeout.ToString());
         json.Text("Engine", setup.Engine);
-        json.Text("FailureTimeout", setup.Options.FailureTimeout.ToString());
-        json.Text("HeartbeatInterval", setup.Options.HeartbeatInterval.ToString());
+        json.Text("FailureTimeout", setup.FailureTimeout.ToString());
+        json.Text("HeartbeatInterval", setup.HeartbeatInterval.ToString());
         json.Text("StartTime", setup.StartTime.ToDateTimeOffset().UtcDateTime.ToString("O", CultureInfo.InvariantCulture));
         json.EndObject();
     }

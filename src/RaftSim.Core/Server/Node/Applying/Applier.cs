@@ -421,9 +421,9 @@ internal sealed class Applier
     private void QueueForStateMachine(in AppliedEntry entry, PendingRequest? pending)
     {
         _forStateMachine.Add(entry);
-        if (entry.Restore is { Verb: RestoreVerb.Commit } commit)
+        if (entry.Restore is { Verb: RestoreVerb.Commit })
         {
-            _forStateMachine[^1] = entry with { Restore = commit with { Checkpoint = DescribeCheckpoint() } };
+            _forStateMachine[^1] = entry with { Checkpoint = DescribeCheckpoint() };
             Events.RecordReplacement(entry.Index, entry.RestoreIndexOffset);
         }
 

@@ -79,7 +79,7 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
         if (command is UserCommand { Key: { } key } keyed && request is ProposeRequest proposal)
         {
             ErrorReply? unlessLive = MayLearnVersions(proposal) ? null : RefusalOfNewKey(proposal);
-            keyed = keyed with { Key = key.For(proposal, self.Machine, unlessLive) };
+            keyed = keyed with { Key = Describe(key, proposal, unlessLive) };
             if (unlessLive is not null)
             {
                 command = keyed with { Payload = default };
@@ -207,5 +207,17 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
         }
 
         return null;
+    }
+
+    // Adds what the entry's bytes do not tell about a checked request. The refusal is the reply if the key is not live.
+    private KeyUse Describe(KeyUse key, ProposeRequest request, ErrorReply? refusal)
+    {
+        TypeShape? shape = (self.Machine as SimpleStateMachine)?.Contract?.Command;
+        return shape is null && refusal is null ? key : key with
+        {
+            Command = CommandFingerprint.Of(request.Payload, ShortenedCommand.Of(request.Payload, request.RemovedParts), shape),
+            Refusal = refusal?.Text,
+            AwaitsUpgrade = refusal is { AwaitsUpgrade: true },
+        };
     }
 }

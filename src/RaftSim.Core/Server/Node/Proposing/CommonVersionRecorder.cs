@@ -23,7 +23,7 @@ internal sealed class CommonVersionRecorder(
     /// <summary>Records the common version if the announcement of a member has changed it.</summary>
     public void HandleAnnouncement(Announcement announcement, MonoTime now)
     {
-        if (Own.Min(SupportedVersion.Of(announcement)) == Latest)
+        if (Own.Min(announcement.Supported) == Latest)
         {
             return;
         }
@@ -38,7 +38,7 @@ internal sealed class CommonVersionRecorder(
     /// <summary>Lowers the common version for a server that is about to be added. Returns false if that must wait.</summary>
     public bool TryInclude(Announcement joiner, MonoTime now)
     {
-        SupportedVersion lowest = Latest.Min(SupportedVersion.Of(joiner));
+        SupportedVersion lowest = Latest.Min(joiner.Supported);
         return lowest == Latest || TryPropose(lowest, now);
     }
 
@@ -49,7 +49,7 @@ internal sealed class CommonVersionRecorder(
         {
             if (server.Id != self.Id)
             {
-                lowest = lowest.Min(members.Find(server)?.Announcement is { } heard ? SupportedVersion.Of(heard) : Latest);
+                lowest = lowest.Min(members.Find(server)?.Announcement?.Supported ?? Latest);
             }
         }
 

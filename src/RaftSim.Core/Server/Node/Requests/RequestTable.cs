@@ -30,7 +30,9 @@ internal sealed class RequestTable(
         // The first record written is the bootstrap token. It must not be issued by a cluster that an operator mistakes for the
         // old one.
         WriteRecordsRequest when applier.State.AclRecords.Index == LogIndex.Zero => discovery.Misrouted.CheckClusterConflict(now),
-        ProposeRequest { Key: { } key } => key.Validate(self.Options.StateLimits.KeyLifetimeSecondsMin),
+        ProposeRequest { Key: { } key } => key.Problem(self.Options.StateLimits.KeyLifetimeSecondsMin) is { } problem
+            ? new ErrorReply(ServerErrorKind.Refused, problem)
+            : null,
         _ => ValidateSession(request),
     };
 
@@ -103,7 +105,9 @@ internal sealed class RequestTable(
         switch (pending.Request)
         {
             case ProposeRequest { Session: null } propose:
-                KeyUse? key = propose.Key is null ? null : KeyUse.Of(propose.Key, self.Options);
+                KeyUse? key = propose.Key is null
+                    ? null
+                    : KeyUse.Of(propose.Key, self.Options.IdempotencyKeysMax, self.Options.StateLimits);
                 proposer.Propose(pending, new UserCommand(propose.Payload) { Id = id, Time = time, Key = key }, now);
                 break;
             case ProposeRequest or OpenSessionRequest or KeepSessionRequest or CloseSessionRequest:

@@ -12,17 +12,14 @@ internal readonly record struct CommandFingerprint(ulong Sent, ulong Shortened)
     /// <summary>Returns the fingerprint of a keyed entry. It does not depend on this server's types.</summary>
     public static CommandFingerprint Of(in AppliedEntry entry) => entry.Key!.Command ?? Of(entry.Payload, entry.Shortened, null);
 
-    /// <summary>Returns the fingerprint of a request, whose command has the given shape if it is typed.</summary>
-    public static CommandFingerprint Of(ProposeRequest request, TypeShape? shape) =>
-        Of(request.Payload, ShortenedCommand.Of(request.Payload, request.RemovedParts), shape);
-
-    public bool Matches(CommandFingerprint other) => Sent == other.Sent || Shortened == other.Shortened;
-
-    private static CommandFingerprint Of(ReadOnlyMemory<byte> payload, ShortenedCommand? parts, TypeShape? shape)
+    /// <summary>Returns the fingerprint of a command, which has the given shape if it is typed.</summary>
+    public static CommandFingerprint Of(ReadOnlyMemory<byte> payload, ShortenedCommand? parts, TypeShape? shape)
     {
         ulong shortened = DigestOf(payload, shape);
         return new(parts is null ? shortened : DigestOf(parts.Join(out _), shape), shortened);
     }
+
+    public bool Matches(CommandFingerprint other) => Sent == other.Sent || Shortened == other.Shortened;
 
     private static ulong DigestOf(ReadOnlyMemory<byte> command, TypeShape? shape)
     {

@@ -19,22 +19,21 @@ public sealed record IdempotencyKey(string Value)
     /// <summary>How long the key lasts after its first command, in cluster time: an hour to a day. Default: an hour.</summary>
     public Duration Lifetime { get; init; } = Duration.Seconds(LifetimeSecondsMin);
 
-    /// <summary>Returns the refusal of an invalid key; <see langword="null"/> for a valid one.</summary>
-    internal ErrorReply? Validate(int lifetimeSecondsMin = LifetimeSecondsMin)
+    /// <summary>Returns why the key is invalid; <see langword="null"/> for a valid one.</summary>
+    internal string? Problem(int lifetimeSecondsMin = LifetimeSecondsMin)
     {
         // Half of a surrogate pair would be replaced in UTF-8, so that two keys would become one.
         Span<byte> utf8 = stackalloc byte[Limits.IdempotencyKeyBytesMax];
         if (Utf8.FromUtf16(Value, utf8, out _, out int bytes, replaceInvalidSequences: false) != OperationStatus.Done
             || bytes == 0)
         {
-            return new(ServerErrorKind.Refused,
-                $"an idempotency key must be valid Unicode, and have 1 to {Limits.IdempotencyKeyBytesMax} bytes in UTF-8");
+            return $"an idempotency key must be valid Unicode, and have 1 to {Limits.IdempotencyKeyBytesMax} bytes in UTF-8";
         }
 
         Duration shortest = Duration.Seconds(lifetimeSecondsMin);
         Duration longest = Duration.Seconds(LifetimeSecondsMax);
         return Lifetime < shortest || Lifetime > longest
-            ? new(ServerErrorKind.Refused, $"lifetime {Lifetime} of an idempotency key: must be {shortest} to {longest}")
+            ? $"lifetime {Lifetime} of an idempotency key: must be {shortest} to {longest}"
             : null;
     }
 }

@@ -33,28 +33,10 @@ internal sealed record KeyUse(UInt128 Id, Duration Lifetime, int KeysMax, int Re
     public bool AwaitsUpgrade { get; init; }
 
     /// <summary>Returns how a leader with the given settings logs a key.</summary>
-    public static KeyUse Of(IdempotencyKey key, ServerOptions options) => new(
-        IdOf(key),
-        key.Lifetime + Duration.Seconds(options.StateLimits.KeyMarginSeconds),
-        options.IdempotencyKeysMax,
-        options.StateLimits.KeptResultBytes);
+    public static KeyUse Of(IdempotencyKey key, int keysMax, StateLimits limits) =>
+        new(IdOf(key), key.Lifetime + Duration.Seconds(limits.KeyMarginSeconds), keysMax, limits.KeptResultBytes);
 
     /// <summary>Returns the <see cref="Id"/> of a key. It is persisted, so the algorithm must never change.</summary>
     public static UInt128 IdOf(IdempotencyKey key) =>
         BinaryPrimitives.ReadUInt128LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(key.Value)));
-
-    /// <summary>Adds what the entry's bytes do not tell about a request that the <see cref="CommandGate"/> has checked.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="machine">The leader's state machine.</param>
-    /// <param name="refusal">The reply if the key is not live; <see langword="null"/> if the command is then applied.</param>
-    public KeyUse For(ProposeRequest request, IStateMachine? machine, ErrorReply? refusal = null)
-    {
-        TypeShape? shape = (machine as SimpleStateMachine)?.Contract?.Command;
-        return shape is null && refusal is null ? this : this with
-        {
-            Command = CommandFingerprint.Of(request, shape),
-            Refusal = refusal?.Text,
-            AwaitsUpgrade = refusal is { AwaitsUpgrade: true },
-        };
-    }
 }

@@ -58,9 +58,6 @@ public sealed record RestoreStep(RestoreVerb Verb, LogIndex Restore = default, u
     /// <summary>For Commit: the accessor of the token with which the restore was requested; empty for none.</summary>
     internal string Caller { get; init; } = "";
 
-    /// <summary>In the commit that an on-disk state receives: describes the new state. It is not part of the log.</summary>
-    internal StateCheckpoint? Checkpoint { get; init; }
-
     /// <summary>In a step that a state machine receives: the <see cref="SnapshotManifest.StateTypes"/> of the archive.</summary>
     internal string StateTypes { get; init; } = "";
 

@@ -5,8 +5,6 @@ namespace RaftSim.Server;
 /// <param name="CodeVersion">Its <see cref="IStateMachine.CodeVersion"/>.</param>
 internal readonly record struct SupportedVersion(int CommandLevel, int CodeVersion)
 {
-    public static SupportedVersion Of(Announcement announcement) => new(announcement.CommandLevel, announcement.CodeVersion);
-
     /// <summary>Returns a stored value.</summary>
     public static SupportedVersion Of(ulong commandLevel, ulong codeVersion) =>
         new(int.CreateSaturating(commandLevel), int.CreateSaturating(codeVersion));

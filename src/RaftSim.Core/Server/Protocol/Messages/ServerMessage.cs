@@ -171,6 +171,9 @@ internal sealed record Announcement
     /// <summary>The sender's <see cref="IStateMachine.CodeVersion"/>.</summary>
     internal int CodeVersion { get; init; }
 
+    /// <summary>The commands that the sender can apply.</summary>
+    internal SupportedVersion Supported => new(CommandLevel, CodeVersion);
+
     /// <inheritdoc cref="SkipState.Agreed"/>
     internal Skip[] Skips { get; init; } = [];
 

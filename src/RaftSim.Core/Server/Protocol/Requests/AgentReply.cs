@@ -64,9 +64,21 @@ internal sealed record LeaderStats(
     public const int IntervalSeconds = 10;
 }
 
-/// <summary>How a server was started.</summary>
+/// <summary>How a server was started, with the settings that a simulation of it needs.</summary>
 /// <param name="Engine">The name of its engine.</param>
-/// <param name="Options">Its settings.</param>
 /// <param name="StartTime">When it started.</param>
 /// <param name="HasOwnAccessRules">See <see cref="IStateMachine.HasOwnAccessRules"/>.</param>
-internal sealed record AgentSetup(string Engine, ServerOptions Options, WallTime StartTime, bool HasOwnAccessRules = false);
+internal sealed record AgentSetup(string Engine, WallTime StartTime, bool HasOwnAccessRules)
+{
+    public required Duration ElectionTimeout { get; init; }
+
+    public required Duration HeartbeatInterval { get; init; }
+
+    public required Duration FailureTimeout { get; init; }
+
+    public required Duration AutopilotStateInterval { get; init; }
+
+    public required Duration AutopilotReconcileInterval { get; init; }
+
+    public required bool ReconciliationEnabled { get; init; }
+}

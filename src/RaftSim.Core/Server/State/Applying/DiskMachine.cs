@@ -26,12 +26,12 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
         // A process that was killed may have renamed a file without syncing the directory.
         _syncDirectory();
         KeyTable live = new();
-        if (StateCheckpoint.TryDecode(stored, out List<Session> openSessions, out string problem, live) is not { } checkpoint)
+        if (StateCheckpoint.TryDecode(stored, out List<StoredSession> open, out string problem, live) is not { } checkpoint)
         {
             return new(SnapshotOpKind.Open, Error: problem);
         }
 
-        sessions.Restore(openSessions);
+        sessions.Restore(open);
         checksums.Replace(checkpoint.Checksum);
         keys.Replace(live);
         return new(SnapshotOpKind.Open) { Checkpoint = checkpoint };
@@ -63,7 +63,8 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
     /// <param name="checkpoint">The checkpoint of that state.</param>
     /// <param name="restored">Its sessions; <see langword="null"/> if the current ones stay.</param>
     /// <param name="restoredKeys">Its idempotency keys.</param>
-    public void Commit(IDiskSnapshotSink sink, StateCheckpoint checkpoint, IEnumerable<Session>? restored, KeyTable restoredKeys)
+    public void Commit(
+        IDiskSnapshotSink sink, StateCheckpoint checkpoint, IEnumerable<StoredSession>? restored, KeyTable restoredKeys)
     {
         sink.Commit(Encode(checkpoint, checkpoint.Checksum, restored ?? sessions.Capture(), restoredKeys));
         _syncDirectory?.Invoke();
@@ -77,7 +78,8 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
         return opened;
     }
 
-    private byte[] Encode(StateCheckpoint checkpoint, RunningChecksum checksum, IEnumerable<Session> openSessions, KeyTable live)
+    private byte[] Encode(
+        StateCheckpoint checkpoint, RunningChecksum checksum, IEnumerable<StoredSession> openSessions, KeyTable live)
     {
         Skip[] skips = [.. checkpoint.Manifest.Skips.Union(_skips)];
         SnapshotManifest manifest = checkpoint.Manifest with { Checksum = checksum, Skips = skips };

@@ -17,7 +17,7 @@ internal sealed class SessionSink(SessionTable? table, KeyTable keys, ISnapshotS
     // memory.
     private const int CheckedBytesMax = 4 << 20;
 
-    private readonly List<Session> _sessions = [];
+    private readonly List<StoredSession> _sessions = [];
     private readonly KeyTable _savedKeys = new();
     private SnapshotPrefix _part = NewPart(table);
     private int _count;
@@ -94,7 +94,7 @@ internal sealed class SessionSink(SessionTable? table, KeyTable keys, ISnapshotS
 
         if (!_part.Bytes.IsEmpty)
         {
-            Session session = SessionMap.Decode(_part.Bytes);
+            StoredSession session = SessionMap.Decode(_part.Bytes);
             if (table is not null)
             {
                 _sessions.Add(session);

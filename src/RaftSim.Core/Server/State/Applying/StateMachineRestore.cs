@@ -37,7 +37,7 @@ internal sealed class StateMachineRestore(
                 break;
             case RestoreVerb.Commit:
                 Invariant.Require(_error is null && _sink is not null, _error ?? "a restore must be in progress");
-                _sink.Commit(disk, step.Checkpoint);
+                _sink.Commit(disk, entry.Checkpoint);
                 End()!.Dispose();
                 machine.Restored(entry.Index + entry.RestoreIndexOffset, RestoreReason.Operator);
                 break;

@@ -27,7 +27,7 @@ internal sealed class StateMachineRunner(SessionMachine machine, Func<Exception,
     private ISnapshotSink? _sink;
 
     /// <inheritdoc cref="CommonServerOptions.SkipSetting"/>
-    internal string SkipSetting { get; set; } = nameof(ServerOptions.SkipCommands);
+    internal string SkipSetting { get; set; } = "SkipCommands";
 
     /// <summary>The server's data directory, quoted for a shell; <see langword="null"/> if it has none.</summary>
     internal string? QuotedDataDirectory { get; set; }

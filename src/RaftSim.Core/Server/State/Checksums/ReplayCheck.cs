@@ -37,7 +37,7 @@ internal sealed class ReplayCheck(StateDigester state, AppliedState? previous, l
     private AppliedEntry? _last;
 
     /// <summary>The operator-facing name of <see cref="CommonServerOptions.AcceptReplay"/>.</summary>
-    public string Setting { get; init; } = nameof(CommonServerOptions.AcceptReplay);
+    public string Setting { get; init; } = "AcceptReplay";
 
     /// <summary>Whether the server was reported as diverged when it stopped. Its replay may then repair it.</summary>
     public bool HasDiverged { get; init; }

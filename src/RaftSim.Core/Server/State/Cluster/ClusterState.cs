@@ -9,9 +9,6 @@ namespace RaftSim.Server;
 /// </summary>
 internal sealed class ClusterState
 {
-    // Stored values are limited to this, about 146 years, so that nothing overflows as time and indexes advance.
-    private const ulong StoredMax = 1UL << 62;
-
     /// <summary>The autopilot settings; <see langword="null"/> before a leader has written the first ones.</summary>
     public AutopilotConfig? Autopilot { get; private set; }
 
@@ -142,9 +139,6 @@ internal sealed class ClusterState
         return true;
     }
 
-    /// <summary>Returns a stored value of <see cref="Clock"/>.</summary>
-    internal static Duration ClockOf(ulong nanos) => new((long)Math.Min(nanos, StoredMax));
-
     /// <summary>Advances <see cref="Clock"/>, if the time is later.</summary>
     internal void AdvanceClock(Duration clock)
     {
@@ -242,7 +236,7 @@ internal sealed class ClusterState
 
     private void ContinueAbove(LogIndex clientIndex, LogIndex index)
     {
-        ulong firstIndex = Math.Min(clientIndex.Value, StoredMax - 1) + 1;
+        ulong firstIndex = Math.Min(clientIndex.Value, StoredNumbers.Max - 1) + 1;
         ulong neededOffset = firstIndex - Math.Min(firstIndex, index.Value);
         RestoreIndexOffset = Math.Max(RestoreIndexOffset, neededOffset);
     }

@@ -43,7 +43,7 @@ internal static class KeyBlocks
     {
         Invariant.Require(block.Length >= HeaderBytes, "a block of idempotency keys must have a header");
         Invariant.Require(block[1] == Format, $"idempotency keys have format {block[1]}, but this program supports {Format}");
-        Duration now = ClusterState.ClockOf(BinaryPrimitives.ReadUInt64LittleEndian(block[2..]));
+        Duration now = StoredNumbers.ClockOf(BinaryPrimitives.ReadUInt64LittleEndian(block[2..]));
         Invariant.Require(table.Count == 0 || now == table.Now, "all blocks of idempotency keys must have the same time");
         table.Advance(now);
         for (ReadOnlySpan<byte> rest = block[HeaderBytes..]; !rest.IsEmpty;)

@@ -17,7 +17,7 @@ internal readonly record struct CachedResult(LogIndex Index, ReadOnlyMemory<byte
 /// </param>
 /// <param name="Results">The cached results of applied commands from the low watermark on, by sequence number.</param>
 /// <param name="ResultBytes">The total length of these results.</param>
-internal sealed record Session(
+internal sealed record StoredSession(
     LogIndex Id,
     Duration IdleTimeout,
     Duration UsedAt,
@@ -39,7 +39,7 @@ internal sealed record Session(
 /// </summary>
 internal sealed class SessionTable
 {
-    private readonly SortedDictionary<LogIndex, Session> _sessions = [];
+    private readonly SortedDictionary<LogIndex, StoredSession> _sessions = [];
     private readonly SortedSet<(Duration EndsAt, LogIndex Id)> _expiries = [];
 
     /// <summary>The number of open sessions.</summary>
@@ -57,7 +57,7 @@ internal sealed class SessionTable
             return Open(index, use);
         }
 
-        if (!_sessions.TryGetValue(use.Target.Session, out Session? session))
+        if (!_sessions.TryGetValue(use.Target.Session, out StoredSession? session))
         {
             return new ApplyResult(index, default, ApplyOutcome.SessionNotOpen);
         }
@@ -87,7 +87,7 @@ internal sealed class SessionTable
         LogIndex index, in SessionNumber command, ReadOnlyMemory<byte> result, bool evictsLowerNumbers = false,
         ApplyOutcome outcome = ApplyOutcome.Applied)
     {
-        Session session = _sessions[command.Session];
+        StoredSession session = _sessions[command.Session];
         session = session with
         {
             Results = session.Results.Add(command.Number, new CachedResult(index, result, outcome == ApplyOutcome.Skipped)),
@@ -104,14 +104,14 @@ internal sealed class SessionTable
     }
 
     /// <summary>Returns all open sessions, in the order of their IDs.</summary>
-    public Session[] Capture() => [.. _sessions.Values];
+    public StoredSession[] Capture() => [.. _sessions.Values];
 
     /// <summary>Replaces the sessions with captured ones.</summary>
-    public void Restore(IEnumerable<Session> sessions)
+    public void Restore(IEnumerable<StoredSession> sessions)
     {
         _sessions.Clear();
         _expiries.Clear();
-        foreach (Session session in sessions)
+        foreach (StoredSession session in sessions)
         {
             Put(session);
         }
@@ -133,13 +133,13 @@ internal sealed class SessionTable
         }
 
         LogIndex id = index + use.IdOffset;
-        Put(new Session(id, use.Lifetime, use.SessionTime, 1, ImmutableSortedDictionary<ulong, CachedResult>.Empty, 0));
+        Put(new StoredSession(id, use.Lifetime, use.SessionTime, 1, ImmutableSortedDictionary<ulong, CachedResult>.Empty, 0));
         return new ApplyResult(index, default);
     }
 
     // Drops the result but keeps its sequence number in Evicted, so that a retry is not applied again. Raising the low watermark
     // past it instead would also reject commands with lower numbers, which may still be in flight.
-    private static Session EvictOldestResult(Session session)
+    private static StoredSession EvictOldestResult(StoredSession session)
     {
         (ulong number, CachedResult oldest) = session.Results.MinBy(static cached => cached.Value.Index);
         session = session with
@@ -156,7 +156,7 @@ internal sealed class SessionTable
         return session;
     }
 
-    private static Session RaiseLowWatermark(Session session, ulong lowWatermark)
+    private static StoredSession RaiseLowWatermark(StoredSession session, ulong lowWatermark)
     {
         if (lowWatermark <= session.LowWatermark)
         {
@@ -187,7 +187,7 @@ internal sealed class SessionTable
         };
     }
 
-    private static ApplyResult? CheckDuplicate(Session session, LogIndex index, ulong number)
+    private static ApplyResult? CheckDuplicate(StoredSession session, LogIndex index, ulong number)
     {
         if (number < session.LowWatermark || session.Evicted.Contains(number))
         {
@@ -199,9 +199,9 @@ internal sealed class SessionTable
             : null;
     }
 
-    private void Put(Session session)
+    private void Put(StoredSession session)
     {
-        if (_sessions.TryGetValue(session.Id, out Session? before))
+        if (_sessions.TryGetValue(session.Id, out StoredSession? before))
         {
             _expiries.Remove((before.ExpiresAt, before.Id));
         }
@@ -210,7 +210,7 @@ internal sealed class SessionTable
         _expiries.Add((session.ExpiresAt, session.Id));
     }
 
-    private void Drop(Session session)
+    private void Drop(StoredSession session)
     {
         _expiries.Remove((session.ExpiresAt, session.Id));
         _sessions.Remove(session.Id);

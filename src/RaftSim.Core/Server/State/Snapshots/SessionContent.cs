@@ -10,11 +10,11 @@ internal static class SessionContent
     public const int LengthBytes = sizeof(int);
 
     /// <summary>Returns the list with its terminator. Each part is encoded only when it is read.</summary>
-    public static IEnumerable<ReadOnlyMemory<byte>> PartsOf(IEnumerable<Session> sessions, CapturedKeys keys) =>
+    public static IEnumerable<ReadOnlyMemory<byte>> PartsOf(IEnumerable<StoredSession> sessions, CapturedKeys keys) =>
         sessions.Select(Of).Concat(KeyBlocks.Encode(keys)).Append(Of(null));
 
     // Encodes a session with its length; null yields the zero-length terminator.
-    private static ReadOnlyMemory<byte> Of(Session? session)
+    private static ReadOnlyMemory<byte> Of(StoredSession? session)
     {
         ReadOnlySpan<byte> body = session is null ? default : SessionMap.Encode(session);
         byte[] bytes = new byte[LengthBytes + body.Length];

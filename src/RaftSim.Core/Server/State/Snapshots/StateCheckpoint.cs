@@ -33,7 +33,7 @@ internal sealed record StateCheckpoint(DiskId Disk, ClusterId Cluster, LogPositi
     /// Decodes a checkpoint, and adds its keys to an empty table. Otherwise returns <see langword="null"/> and the error.
     /// </summary>
     public static StateCheckpoint? TryDecode(
-        ReadOnlyMemory<byte> bytes, out List<Session> sessions, out string decodeError, KeyTable? keys = null)
+        ReadOnlyMemory<byte> bytes, out List<StoredSession> sessions, out string decodeError, KeyTable? keys = null)
     {
         sessions = [];
         decodeError = "";
@@ -48,7 +48,7 @@ internal sealed record StateCheckpoint(DiskId Disk, ClusterId Cluster, LogPositi
         }
     }
 
-    private static StateCheckpoint Decode(ReadOnlyMemory<byte> bytes, List<Session> sessions, KeyTable keys)
+    private static StateCheckpoint Decode(ReadOnlyMemory<byte> bytes, List<StoredSession> sessions, KeyTable keys)
     {
         ReadOnlySpan<byte> all = bytes.Span;
         if (FileHeader.Check(all, HeaderBytes, Magic, Version, "checkpoint") is { } error)
@@ -83,7 +83,7 @@ internal sealed record StateCheckpoint(DiskId Disk, ClusterId Cluster, LogPositi
     }
 
     /// <summary>Returns the bytes that the state machine stores.</summary>
-    public byte[] Encode(IEnumerable<Session> sessions, KeyTable keys)
+    public byte[] Encode(IEnumerable<StoredSession> sessions, KeyTable keys)
     {
         ReadOnlyMemory<byte>[] parts =
             [SnapshotPrefix.Of(SnapshotMap.Encode(Manifest)), .. SessionContent.PartsOf(sessions, keys.Capture())];
