@@ -60,7 +60,7 @@ public sealed class ListeningClockTests
     [Fact]
     public void A_stall_does_not_count_against_the_disk()
     {
-        WatchedDisk disk = new(new HungDisk(), _clock);
+        WatchedDisk disk = new(new HungDisk(), _clock, Duration.Seconds(1));
         disk.Submit(default);
         disk.PollStall(At(0));
 

@@ -35,19 +35,22 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
         Members = members;
         ServerOutbox outbox = new(Self, members, this);
         GracefulLeave departure = new(Self, events);
-        ClientRequests callers = new(Self, events, outbox, departure);
+        WatchedDisk disk = new(this, Self.Listening, options.ElectionTimeout);
+        SkipState skips = new(options.SkipCommands);
+        LocalChecksums checksums = new(Self, events, this);
+        ClientRequests callers = new(Self, new DivergenceGate(options.Name, checksums), events, outbox, departure);
         Requests = callers.Pending;
-        Shutdown shutdown = new(Self, events, callers, departure);
-        DurableLog log = new(Self, events, shutdown, identities, this);
-        _applier = new Applier(Self, events, callers, new InDoubtWrites(Self, callers.Pending), this);
+        Shutdown shutdown = new(Self, skips, events, callers, departure);
+        DurableLog log = new(Self, skips, events, shutdown, identities, disk);
+        _applier = new Applier(Self, skips, events, callers, new InDoubtWrites(Self, callers.Pending), this);
         Compatibility compatibility = new(Self, members, callers, _applier.State);
         Compatibility = compatibility;
-        Discovery = new Discovery(Self, events, identities, members, outbox, log, departure, compatibility, shutdown);
+        Discovery = new Discovery(Self, skips, events, identities, members, outbox, log, departure, compatibility, shutdown);
         StatusReports reports = new(
-            Self, members, outbox, log, new LocalChecksums(Self, events, this), _applier, new TrialConnections(Self, members));
+            Self, disk, skips, members, outbox, log, checksums, _applier, new TrialConnections(Self, members));
         Leadership = new Leadership(
-            Self, events, identities, members, outbox, callers, reports, _applier, compatibility, Discovery,
-            new AvailabilityProbe(Self, members, outbox, log, shutdown, reports));
+            Self, new WallClock(options.WallClockOrigin), disk, skips, events, identities, members, outbox, callers, reports,
+            _applier, compatibility, Discovery, new AvailabilityProbe(Self, members, outbox, log, shutdown, reports));
         _changes = new StatusChanges(Self, events, members, Leadership.Autopilot);
 
         RecoveredState recovered = nonVoters is null ? RecoveredState.Empty : Formed(nonVoters, terms ?? []);

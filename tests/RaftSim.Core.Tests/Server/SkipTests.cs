@@ -88,7 +88,7 @@ public sealed class SkipTests
     {
         Skip skip = Skip.Of(_entry, null);
         ThisServer self = new(Options, null, default);
-        SkipTracker skips = new(self, new Reporter(self, new NoEvents()));
+        SkipTracker skips = new(self, new SkipState(Options.SkipCommands), new Reporter(self, new NoEvents()));
         if (isSkipFirst)
         {
             skips.Agree(skip);

@@ -13,6 +13,7 @@ internal sealed class Applier
     private const int SubmitBatchMax = 1_000;
 
     private readonly ThisServer _self;
+    private readonly SkipState _skipState;
     private readonly Reporter _events;
     private readonly ClientRequests _clients;
     private readonly InDoubtWrites _inDoubtWrites;
@@ -31,17 +32,19 @@ internal sealed class Applier
     private SnapshotHandle? _pendingSnapshot;
     private (LogIndex Index, TimeSpan? At) _nextWakeUp;
 
-    public Applier(ThisServer self, Reporter events, ClientRequests clients, InDoubtWrites inDoubtWrites, IApplyStage apply)
+    public Applier(
+        ThisServer self, SkipState skips, Reporter events, ClientRequests clients, InDoubtWrites inDoubtWrites, IApplyStage apply)
     {
         _self = self;
+        _skipState = skips;
         _events = events;
         _clients = clients;
         _inDoubtWrites = inDoubtWrites;
         State.AclRecords.Limits = self.Options.StateLimits;
-        Skips = new SkipTracker(self, events);
-        Queue = new ApplyQueue(self.Skips, Skips, apply);
+        Skips = new SkipTracker(self, skips, events);
+        Queue = new ApplyQueue(skips, Skips, apply);
         Restores = new RestoreProgress(self, events, _replicated, apply);
-        Stalls = new ApplyStallDetector(self, events, Queue);
+        Stalls = new ApplyStallDetector(self.Options, self.Listening, skips, events, Queue);
         CommandTypes = new CommandTypeCheck(self, State);
     }
 
@@ -169,8 +172,8 @@ internal sealed class Applier
 
     /// <summary>Returns the built-in state's part of a snapshot that ends at <see cref="Submitted"/>.</summary>
     public SnapshotManifest CaptureManifest(SnapshotHandle handle) =>
-        _replicated.CaptureManifest(handle.ConfigurationIndex, handle.Configuration, _self.Skips.Agreed)
-            with { SkipFloor = _self.Skips.Floor, StateTypes = (_self.Machine as SimpleStateMachine)?.StateTypes ?? "" };
+        _replicated.CaptureManifest(handle.ConfigurationIndex, handle.Configuration, _skipState.Agreed)
+            with { SkipFloor = _skipState.Floor, StateTypes = (_self.Machine as SimpleStateMachine)?.StateTypes ?? "" };
 
     /// <summary>Describes the state after <see cref="Submitted"/>; <see langword="null"/> if it is not on disk.</summary>
     public StateCheckpoint? DescribeCheckpoint()
@@ -252,14 +255,14 @@ internal sealed class Applier
     private void RestoreSkips(SnapshotManifest manifest, LogIndex last)
     {
         Skips.Restore(manifest.Skips, last, manifest.SkipFloor);
-        _self.Skips.Members.Restore(last, manifest.Configuration);
+        _skipState.Members.Restore(last, manifest.Configuration);
         RecordMembers(last);
     }
 
     private void RecordMembers(LogIndex index)
     {
-        _self.Skips.Members.DiscardBefore(_applied);
-        _mayAcknowledge = !_self.UndoesCommands || _self.Skips.Members.Includes(index, _self.Id, _self.Disk);
+        _skipState.Members.DiscardBefore(_applied);
+        _mayAcknowledge = !_self.UndoesCommands || _skipState.Members.Includes(index, _self.Id, _self.Disk);
     }
 
     // The other servers may accept a state that this follower rejects, so the client needs its name.

@@ -7,7 +7,8 @@ namespace RaftSim.Server;
 /// The invariant at risk: a server that makes progress is healthy. Results arrive only per batch, so the entry that the apply
 /// stage works on counts, too. So does all the time in which it replaces its state, because no limit fits every state's size.
 /// </remarks>
-internal sealed class ApplyStallDetector(ThisServer self, Reporter events, ApplyQueue queue)
+internal sealed class ApplyStallDetector(
+    ServerOptions options, ListeningClock listening, SkipState skips, Reporter events, ApplyQueue queue)
 {
     private (LogIndex Applied, LogIndex Entry) _position;
 
@@ -32,8 +33,8 @@ internal sealed class ApplyStallDetector(ThisServer self, Reporter events, Apply
             _position = (applied, activity.Entry);
         }
 
-        Duration length = _since is { } since ? self.Listening.Elapsed(since, now) : Duration.Zero;
-        ApplyStall stall = length >= self.StallTimeout ? Describe(activity, applied, length) : default;
+        Duration length = _since is { } since ? listening.Elapsed(since, now) : Duration.Zero;
+        ApplyStall stall = length >= options.StallTimeout ? Describe(activity, applied, length) : default;
         if (stall.Index != Current.Index)
         {
             Report(stall);
@@ -49,7 +50,7 @@ internal sealed class ApplyStallDetector(ThisServer self, Reporter events, Apply
             return new(activity.Entry, length, activity.IsWaking ? ApplyStallCause.Wake : ApplyStallCause.Apply);
         }
 
-        return self.Skips.Awaited is { } skip
+        return skips.Awaited is { } skip
             ? new(skip.Index, length, ApplyStallCause.Skip)
             : new(applied.Next, length, ApplyStallCause.Other);
     }
@@ -58,6 +59,6 @@ internal sealed class ApplyStallDetector(ThisServer self, Reporter events, Apply
         ServerEventKind.HealthChanged,
         new(EventAction.None, stall.IsDetected ? EventPhase.Failed : EventPhase.Done, ReasonCode.ApplyStalled),
         stall.IsDetected
-            ? $"{self.Options.Name} cannot apply: {stall.Text}. {DataRemedies.ForApplyStall}"
-            : $"{self.Options.Name} applies entries again");
+            ? $"{options.Name} cannot apply: {stall.Text}. {DataRemedies.ForApplyStall}"
+            : $"{options.Name} applies entries again");
 }

@@ -16,11 +16,11 @@ namespace RaftSim.Server;
 /// <summary>
 /// Learns which skips are agreed, from the log, a snapshot or a peer, and checks that this server's state has honored each one.
 /// </summary>
-internal sealed class SkipTracker(ThisServer self, Reporter events)
+internal sealed class SkipTracker(ThisServer self, SkipState state, Reporter events)
 {
     private const int PeerSkipsMax = 1_000;
 
-    private readonly List<Skip> _configured = self.Skips.Configured;
+    private readonly List<Skip> _configured = state.Configured;
 
     // Skips that peers report as agreed. Each counts only once its entry arrives, as the peer may be in another cluster.
     private readonly List<Skip> _peerSkips = [];
@@ -41,8 +41,6 @@ internal sealed class SkipTracker(ThisServer self, Reporter events)
     /// <summary>The last entry that the apply stage has reported or that a snapshot covers. It is too late to skip it.</summary>
     public LogIndex Settled { get; private set; }
 
-    private SkipState State => self.Skips;
-
     public void RecordSubmitted(LogIndex through) => Submitted = LogIndex.Max(Submitted, through);
 
     /// <summary>Records that a command has failed, so that the apply stage holds it and all later entries.</summary>
@@ -50,7 +48,7 @@ internal sealed class SkipTracker(ThisServer self, Reporter events)
     {
         Submitted = failure.Skip.Index.Previous;
         _late.Clear();
-        State.Failed = State.Agreed.Contains(failure.Skip) ? null : failure;
+        state.Failed = state.Agreed.Contains(failure.Skip) ? null : failure;
         if (_peerSkips.IndexOf(failure.Skip) is >= 0 and int at)
         {
             Agree(_peerSkips[at]);
@@ -74,7 +72,7 @@ internal sealed class SkipTracker(ThisServer self, Reporter events)
     /// <summary>Handles a committed <see cref="SkipCommand"/>.</summary>
     public void Agree(Skip skip)
     {
-        if (State.Agreed.Contains(skip) || (skip.IsAutomatic && skip.Index <= State.Floor))
+        if (state.Agreed.Contains(skip) || (skip.IsAutomatic && skip.Index <= state.Floor))
         {
             return;
         }
@@ -89,8 +87,8 @@ internal sealed class SkipTracker(ThisServer self, Reporter events)
             return;
         }
 
-        State.Failed = State.Failed?.Skip == skip ? null : State.Failed;
-        State.Agreed = [.. State.Agreed, skip];
+        state.Failed = state.Failed?.Skip == skip ? null : state.Failed;
+        state.Agreed = [.. state.Agreed, skip];
         events.Raise(ServerEventKind.Refused, new(EventAction.None, EventPhase.Done, ReasonCode.CommandSkipped),
             $"{skip.Description} is skipped, as all servers have agreed");
     }
@@ -98,14 +96,14 @@ internal sealed class SkipTracker(ThisServer self, Reporter events)
     /// <summary>Resumes from a snapshot, given the skips that its state honored.</summary>
     public void Restore(Skip[] honored, LogIndex last, LogIndex floor = default)
     {
-        State.Floor = LogIndex.Max(State.Floor, floor);
-        State.Agreed = [.. State.Agreed.Where(skip => !skip.IsAutomatic || skip.Index > floor)];
-        foreach (Skip ignored in State.Agreed.Where(skip => skip.Index <= last && !honored.Contains(skip)))
+        state.Floor = LogIndex.Max(state.Floor, floor);
+        state.Agreed = [.. state.Agreed.Where(skip => !skip.IsAutomatic || skip.Index > floor)];
+        foreach (Skip ignored in state.Agreed.Where(skip => skip.Index <= last && !honored.Contains(skip)))
         {
             FailAsApplied(ignored);
         }
 
-        State.Agreed = [.. honored.Union(State.Agreed)];
+        state.Agreed = [.. honored.Union(state.Agreed)];
         Submitted = last;
         Settled = last;
     }
@@ -115,7 +113,7 @@ internal sealed class SkipTracker(ThisServer self, Reporter events)
     {
         foreach (Skip skip in agreed)
         {
-            if (skip == State.Failed?.Skip)
+            if (skip == state.Failed?.Skip)
             {
                 Agree(skip);
             }
@@ -130,7 +128,7 @@ internal sealed class SkipTracker(ThisServer self, Reporter events)
     /// <remarks>Two leaders may each append a skip of one command, with and without a cause. The first gives the result.</remarks>
     public void AddCommitted()
     {
-        foreach (Skip skip in State.Lookahead.TakeCommitted(self.Raft))
+        foreach (Skip skip in state.Lookahead.TakeCommitted(self.Raft))
         {
             // A skip from this server's own log needs no matching entry.
             if (skip.Index > (skip.IsAutomatic ? Settled : Submitted) || MayStillFail(skip))
@@ -151,26 +149,26 @@ internal sealed class SkipTracker(ThisServer self, Reporter events)
             }
         }
 
-        return FirstUndecided(State.Promises.Skips, entries, FirstUndecided(_configured, entries, null));
+        return FirstUndecided(state.Promises.Skips, entries, FirstUndecided(_configured, entries, null));
     }
 
     /// <summary>Forgets the promises, skips and settings that the state machine has passed.</summary>
     public void DropObsolete()
     {
-        if (State.Promises.Skips.Count > 0)
+        if (state.Promises.Skips.Count > 0)
         {
-            State.Promises.Skips.RemoveAll(skip => skip.Index <= Submitted);
+            state.Promises.Skips.RemoveAll(skip => skip.Index <= Submitted);
         }
 
         if (_passed > _shortenedThrough && self.Raft.SnapshotEnd.Index > _shortenedThrough)
         {
             _shortenedThrough = LogIndex.Min(_passed, self.Raft.SnapshotEnd.Index);
-            (State.Agreed, State.Floor) = new SkipList(State.Agreed, State.Floor).Shorten(_shortenedThrough, SkipList.KeptMax);
+            (state.Agreed, state.Floor) = new SkipList(state.Agreed, state.Floor).Shorten(_shortenedThrough, SkipList.KeptMax);
         }
 
-        if (State.Floor > LogIndex.Zero && State.Floor > self.Raft.LogStart.Index)
+        if (state.Floor > LogIndex.Zero && state.Floor > self.Raft.LogStart.Index)
         {
-            self.Raft.CompactThrough(State.Floor);
+            self.Raft.CompactThrough(state.Floor);
         }
 
         if (_peerSkips.Count > 0)
@@ -183,7 +181,7 @@ internal sealed class SkipTracker(ThisServer self, Reporter events)
         {
             Skip skip = _configured[i];
             bool isPast = skip.Index <= Submitted;
-            if (!State.Agreed.Contains(skip) && (isPast || IsBeyondLog(skip)))
+            if (!state.Agreed.Contains(skip) && (isPast || IsBeyondLog(skip)))
             {
                 events.ReportRefusal(EventAction.Start, ReasonCode.None, $"{self.Options.SkipSetting}={skip} has no effect: "
                     + $"{self.Options.Name} has no such entry to apply", self.Id);
@@ -217,7 +215,7 @@ internal sealed class SkipTracker(ThisServer self, Reporter events)
     {
         foreach (Skip skip in skips)
         {
-            if ((first is null || skip.Index < first.Value.Index) && !State.Agreed.Contains(skip) && skip.MatchesAny(entries))
+            if ((first is null || skip.Index < first.Value.Index) && !state.Agreed.Contains(skip) && skip.MatchesAny(entries))
             {
                 first = skip;
             }
@@ -230,6 +228,6 @@ internal sealed class SkipTracker(ThisServer self, Reporter events)
 
     private void FailAsApplied(Skip skip) =>
         Failure ??= $"{self.Options.Name} has not skipped {skip.Description}, but the cluster has: "
-        + $"start it with the setting {self.Options.SkipSetting}={Skip.Join(State.Manual.Union([skip]))}, "
+        + $"start it with the setting {self.Options.SkipSetting}={Skip.Join(state.Manual.Union([skip]))}, "
         + $"and if it stops again, {DataRemedies.ForUnusableData}";
 }

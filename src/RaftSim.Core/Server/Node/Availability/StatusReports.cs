@@ -6,8 +6,8 @@ namespace RaftSim.Server;
 
 /// <summary>Builds reports on this server, the other members and the configuration, with or without a leader.</summary>
 internal sealed class StatusReports(
-    ThisServer self, MemberDirectory members, ServerOutbox outbox, DurableLog log, LocalChecksums checksums, Applier applier,
-    TrialConnections trials)
+    ThisServer self, WatchedDisk disk, SkipState skips, MemberDirectory members, ServerOutbox outbox, DurableLog log,
+    LocalChecksums checksums, Applier applier, TrialConnections trials)
 {
     public LocalChecksums Checksums => checksums;
 
@@ -102,7 +102,7 @@ internal sealed class StatusReports(
             Restore = request.Round == 0 ? applier.Restores.Report(request.Restore, applier.Applied, applier.Submitted) : null,
             Checksums = checksums.Latest.Samples,
             IsDiskFull = log.IsDiskFull,
-            FreeBytes = self.FreeBytes(),
+            FreeBytes = disk.FreeBytes,
             RosterVersion = members.Roster.Version,
             FailedTrial = trials.LastFailure(now),
         };
@@ -177,7 +177,7 @@ internal sealed class StatusReports(
         ServerId[] waiting = [.. servers.Where(server => AwaitedBy(server) == skip).Select(static server => server.Id)];
         ServerId[] missing = [.. servers.Select(static server => server.Id).Except(waiting)];
         string until = missing.Length == 0 ? "a leader confirms the skip" : $"all servers agree; missing: {NamesOf(missing)}";
-        string setting = $"{self.Options.SkipSetting}={Skip.Join(self.Skips.Manual.Append(skip))}";
+        string setting = $"{self.Options.SkipSetting}={Skip.Join(skips.Manual.Append(skip))}";
         string cause = skip.IsAutomatic ? $", which has thrown {skip.Cause}," : "";
         return new(
             waiting,
@@ -187,10 +187,10 @@ internal sealed class StatusReports(
         Skip? AwaitedBy(ConfiguredServer server)
         {
             Announcement? peer = members.Find(server)?.Announcement;
-            return server.Id == self.Id ? self.Skips.Awaited : peer?.AwaitedSkip ?? peer?.PromisedSkip;
+            return server.Id == self.Id ? skips.Awaited : peer?.AwaitedSkip ?? peer?.PromisedSkip;
         }
 
-        bool IsUndecided(Skip one) => one == self.Skips.Awaited || (one.Index > applied && !self.Skips.Agreed.Contains(one));
+        bool IsUndecided(Skip one) => one == skips.Awaited || (one.Index > applied && !skips.Agreed.Contains(one));
 
         string NamesOf(ServerId[] ids) => string.Join(", ", ids.Select(members.DisplayName).Order(StringComparer.Ordinal));
     }

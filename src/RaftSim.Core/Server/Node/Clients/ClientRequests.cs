@@ -1,7 +1,8 @@
 namespace RaftSim.Server;
 
 /// <summary>Holds the pending client requests, and sends exactly one reply for each.</summary>
-internal sealed class ClientRequests(ThisServer self, Reporter events, ServerOutbox outbox, GracefulLeave leave)
+internal sealed class ClientRequests(
+    ThisServer self, DivergenceGate divergence, Reporter events, ServerOutbox outbox, GracefulLeave leave)
 {
     private readonly ReplyCache _sentReplies = new();
 
@@ -24,7 +25,7 @@ internal sealed class ClientRequests(ThisServer self, Reporter events, ServerOut
     /// <summary>Replies to a pending request and removes it.</summary>
     public void Complete(PendingRequest pending, ServerReply reply)
     {
-        ErrorReply? withheld = DivergenceGate.Withhold(self, pending, reply);
+        ErrorReply? withheld = divergence.Withhold(pending, reply);
         Pending.Remove(pending);
         if (withheld is not null && pending is { ForwardedBy: not null, Request.IsWrite: true })
         {
@@ -70,7 +71,7 @@ internal sealed class ClientRequests(ThisServer self, Reporter events, ServerOut
     /// <summary>Sends the reply to a forwarded write again, if it has one that is still cached.</summary>
     public void RepeatReply(in Envelope envelope, ForwardedRequest duplicate)
     {
-        bool isWithheld = self.Divergence.WithholdsResults && duplicate.Request is ProposeRequest;
+        bool isWithheld = divergence.IsWithholding && duplicate.Request is ProposeRequest;
         if (!isWithheld && _sentReplies.Find(duplicate) is { } reply)
         {
             outbox.Respond(envelope, Lane.Bulk, ServerMessage.Of(reply));

@@ -15,30 +15,31 @@ namespace RaftSim.Server;
 //    pass.
 
 /// <summary>Keeps the results of a diverged state machine from clients.</summary>
-internal static class DivergenceGate
+internal sealed class DivergenceGate(string serverName, LocalChecksums checksums)
 {
+    public bool IsWithholding => checksums.Divergence.WithholdsResults;
+
     /// <summary>Returns why a local client's request must not be executed; <see langword="null"/> if it may be.</summary>
-    public static ErrorReply? Check(ThisServer self, ServerRequest request) => self.Divergence.WithholdsResults
+    public ErrorReply? Check(ServerRequest request) => IsWithholding
         && request is ProposeRequest or QueryRequest { Stale: false } or WatchRequest { NeedsLeader: true }
-        ? Unavailable(self)
+        ? Unavailable()
         : null;
 
     /// <summary>Returns the error that replaces a reply; <see langword="null"/> if the reply may be sent.</summary>
-    public static ErrorReply? Withhold(ThisServer self, PendingRequest pending, ServerReply reply) => pending.Request switch
+    public ErrorReply? Withhold(PendingRequest pending, ServerReply reply) => pending.Request switch
     {
-        _ when !self.Divergence.WithholdsResults => null,
+        _ when !IsWithholding => null,
         ProposeRequest when pending.IsCommitted || pending.MayBeApplied || reply is CommandReply => new(
             ServerErrorKind.OutcomeUnknown,
-            $"{ErrorPrefix.OutcomeUnknown}, the command may have been applied: {CauseAndRemedy(self)}"),
-        QueryRequest { Stale: false } when pending.Stage == PendingStage.Querying || reply is QueryReply => Unavailable(self),
+            $"{ErrorPrefix.OutcomeUnknown}, the command may have been applied: {CauseAndRemedy()}"),
+        QueryRequest { Stale: false } when pending.Stage == PendingStage.Querying || reply is QueryReply => Unavailable(),
         _ => null,
     };
 
     // By the first four words, HTTP clients of every release know that nothing was done, and try their next address.
-    private static ErrorReply Unavailable(ThisServer self) =>
-        HostReplies.Unavailable($"Not ready to serve: {CauseAndRemedy(self)}");
+    private ErrorReply Unavailable() => HostReplies.Unavailable($"Not ready to serve: {CauseAndRemedy()}");
 
-    private static string CauseAndRemedy(ThisServer self) =>
-        $"{self.Options.Name} has diverged: {self.Divergence.Text}; use another server. To repair this one, run: raftsim help "
+    private string CauseAndRemedy() =>
+        $"{serverName} has diverged: {checksums.Divergence.Text}; use another server. To repair this one, run: raftsim help "
         + "divergence";
 }

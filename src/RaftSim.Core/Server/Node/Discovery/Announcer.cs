@@ -4,7 +4,7 @@ namespace RaftSim.Server;
 
 /// <summary>Builds and sends this server's announcements.</summary>
 internal sealed class Announcer(
-    ThisServer self, MemberDirectory members, ServerOutbox outbox, JoinState joinState, InitRequests requests,
+    ThisServer self, SkipState skips, MemberDirectory members, ServerOutbox outbox, JoinState joinState, InitRequests requests,
     ClusterBootstrap bootstrap)
 {
     /// <summary>Sends the default announcement.</summary>
@@ -56,9 +56,9 @@ internal sealed class Announcer(
         outbox.Respond(envelope, Lane.Datagram, ServerMessage.Of(Build(envelope.FromAddress) with { ReplacedCommit = commit }));
 
     /// <summary>Builds the default announcement for a receiver.</summary>
-    public Announcement Build(ServerAddress receiver) => Build(receiver, members.LocalEntry, self.Skips.Announced);
+    public Announcement Build(ServerAddress receiver) => Build(receiver, members.LocalEntry, skips.Announced);
 
-    private Announcement Build(ServerAddress receiver, in ConfiguredServer localEntry, SkipList skips) => new()
+    private Announcement Build(ServerAddress receiver, in ConfiguredServer localEntry, SkipList agreed) => new()
     {
         Name = self.Options.Name,
         Region = self.Options.Region,
@@ -74,10 +74,10 @@ internal sealed class Announcer(
         MayBeAlias = self.Options.Join.Contains(receiver) && !members.IsServerAddress(receiver),
         CommandLevel = ClusterCommand.CurrentLevel,
         CodeVersion = self.CodeVersion,
-        Skips = skips.Skips,
-        SkipFloor = skips.Floor,
-        AwaitedSkip = self.Skips.AwaitedBySetting,
-        PromisedSkip = self.Skips.AwaitedBySetting is null ? self.Skips.AwaitedByPromise : null,
+        Skips = agreed.Skips,
+        SkipFloor = agreed.Floor,
+        AwaitedSkip = skips.AwaitedBySetting,
+        PromisedSkip = skips.AwaitedBySetting is null ? skips.AwaitedByPromise : null,
         Engine = self.Options.EngineName,
         Committed = CommitToAnnounce(),
         LastTerm = self.Raft.Status.LastTerm,

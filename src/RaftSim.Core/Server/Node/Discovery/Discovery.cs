@@ -39,8 +39,8 @@ internal sealed class Discovery
     private bool _hasAnnounced;
 
     public Discovery(
-        ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, ServerOutbox outbox, DurableLog log,
-        GracefulLeave leave, Compatibility compatibility, Shutdown shutdown)
+        ThisServer self, SkipState skips, Reporter events, IdGenerator identities, MemberDirectory members, ServerOutbox outbox,
+        DurableLog log, GracefulLeave leave, Compatibility compatibility, Shutdown shutdown)
     {
         _self = self;
         _events = events;
@@ -53,7 +53,7 @@ internal sealed class Discovery
         Init = new InitRequests(self, events, members);
         Reasons = new MembershipReasons(self, members, _contacts, Init);
         _bootstrap = new ClusterBootstrap(self, events, identities, members, log, _joinState, Init, Reasons);
-        Announcer = new Announcer(self, members, outbox, _joinState, Init, _bootstrap);
+        Announcer = new Announcer(self, skips, members, outbox, _joinState, Init, _bootstrap);
         JoinAttempts attempts = new(self, events, Reasons);
         Joining = new JoinCoordinator(
             self, events, members, outbox, compatibility, _joinState, Init, Announcer, _contacts, attempts, Reasons);

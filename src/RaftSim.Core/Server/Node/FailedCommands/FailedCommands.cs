@@ -20,19 +20,17 @@ namespace RaftSim.Server;
 
 /// <summary>Makes and withdraws this server's promise not to complete a command for which its state machine has thrown.</summary>
 internal sealed class FailedCommands(
-    ThisServer self, MemberDirectory members, Shutdown shutdown, Applier applier, Snapshots snapshots)
+    ThisServer self, SkipState skips, MemberDirectory members, Shutdown shutdown, Applier applier, Snapshots snapshots)
 {
     // The error with which to stop once the withdrawal is durable.
     private string? _stopError;
-
-    private SkipState State => self.Skips;
 
     /// <summary>Handles an exception in Apply: rebuilds the state before the command, or stops the server.</summary>
     public void HandleFailure(ApplyFailure failure)
     {
         applier.Queue.BeginUndo(failure);
-        bool needsPromise = State.Failed is not null;
-        if (needsPromise && !State.Promises.IsFirstAttempt(failure.Position))
+        bool needsPromise = skips.Failed is not null;
+        if (needsPromise && !skips.Promises.IsFirstAttempt(failure.Position))
         {
             shutdown.Fail(failure.Describe($"{self.Options.Name} may have applied it before its restart"));
         }
@@ -50,21 +48,21 @@ internal sealed class FailedCommands(
     /// <summary>Handles the announcement of a server of this cluster, which may show that the awaited command stands.</summary>
     public void HandleAnnouncement(in Envelope envelope, Announcement announcement)
     {
-        if (State.AwaitedByPromise is null)
+        if (skips.AwaitedByPromise is null)
         {
             return;
         }
 
         // A member that was added after the skip proves nothing. Its addition is committed only if the skip is, too.
         applier.Queue.Release();
-        if (State.AwaitedByPromise is not { } skip)
+        if (skips.AwaitedByPromise is not { } skip)
         {
             return;
         }
 
         if (announcement.HasCompleted(skip) && IsCommittedMember(envelope))
         {
-            Withdraw(skip, State.Failed?.DescribeAsCompletedBy(announcement.Name));
+            Withdraw(skip, skips.Failed?.DescribeAsCompletedBy(announcement.Name));
         }
         else if (announcement.SkipFloor >= skip.Index && snapshots.IsWaitingToInstall(skip.Index))
         {
@@ -81,32 +79,32 @@ internal sealed class FailedCommands(
             return;
         }
 
-        if (State.AwaitedByPromise is { } skip)
+        if (skips.AwaitedByPromise is { } skip)
         {
             WithdrawIfUseless(skip);
         }
-        else if (State.Failed is { } failure && !State.Promises.Skips.Contains(failure.Skip))
+        else if (skips.Failed is { } failure && !skips.Promises.Skips.Contains(failure.Skip))
         {
-            State.Promises.Make(failure.Skip);
+            skips.Promises.Make(failure.Skip);
         }
     }
 
     /// <summary>Ends the work of the state machine in a graceful stop. Returns whether there is a record to write.</summary>
     public bool TryRecordStop()
     {
-        if (applier.Queue.Halt() is not { } last || !self.NeedsStopRecord)
+        if (applier.Queue.Halt() is not { } last || !shutdown.NeedsStopRecord)
         {
             return false;
         }
 
-        State.Promises.Stop(last);
+        skips.Promises.Stop(last);
         return true;
     }
 
     /// <summary>Stops the server once its withdrawal of a promise is durable, if its state machine has thrown there.</summary>
     public void StopIfWithdrawn()
     {
-        if (_stopError is not null && State.Promises.IsDurable && !self.IsFailed)
+        if (_stopError is not null && skips.Promises.IsDurable && !self.IsFailed)
         {
             shutdown.Fail(_stopError);
         }
@@ -114,22 +112,22 @@ internal sealed class FailedCommands(
 
     private void WithdrawIfUseless(Skip skip)
     {
-        if (State.Members.FindRemovedAfter(skip.Index, IsCommitted) is { } removed)
+        if (skips.Members.FindRemovedAfter(skip.Index, IsCommitted) is { } removed)
         {
             string name = members.DisplayName(removed);
-            Withdraw(skip, State.Failed?.Describe($"{name} was removed from the cluster, and may have applied it"));
+            Withdraw(skip, skips.Failed?.Describe($"{name} was removed from the cluster, and may have applied it"));
         }
-        else if (State.Lookahead.LatestFailed > skip.Index)
+        else if (skips.Lookahead.LatestFailed > skip.Index)
         {
             // All members have passed this command, and its skip would precede that of the later one.
-            Withdraw(skip, State.Failed?.DescribeAsCompletedBy("another server"));
+            Withdraw(skip, skips.Failed?.DescribeAsCompletedBy("another server"));
         }
     }
 
     // A process that has only found the promise in its log may have a build that applies the command, so it goes on.
     private void Withdraw(Skip skip, string? error)
     {
-        State.Promises.Withdraw(skip);
+        skips.Promises.Withdraw(skip);
         _stopError = error;
     }
 
@@ -137,6 +135,6 @@ internal sealed class FailedCommands(
         entry.Index <= self.Raft.KnownCommit && self.Raft.IsOfTerm(entry.Index, entry.Term);
 
     private bool IsCommittedMember(in Envelope sender) =>
-        State.Members.LastWhere(IsCommitted).TryFind(sender.From, out ConfiguredServer server)
+        skips.Members.LastWhere(IsCommitted).TryFind(sender.From, out ConfiguredServer server)
         && server.Disk == sender.FromDisk && members.Addresses.IsAt(server, sender.FromAddress);
 }

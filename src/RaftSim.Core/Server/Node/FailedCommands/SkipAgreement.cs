@@ -12,8 +12,8 @@ namespace RaftSim.Server;
 /// setting, or because of a promise: see <see cref="FailedCommands"/>.
 /// </remarks>
 internal sealed class SkipAgreement(
-    ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, Shutdown shutdown, Applier applier,
-    FailedCommands failures, Announcer announcer, Proposer proposer,
+    ThisServer self, WallClock wallClock, SkipState skips, Reporter events, IdGenerator identities, MemberDirectory members,
+    Shutdown shutdown, Applier applier, FailedCommands failures, Announcer announcer, Proposer proposer,
     Func<ServerId, LogIndex, MonoTime, bool> isWaitingForSnapshot)
 {
     private (Term Term, Skip Skip) _proposed;
@@ -33,7 +33,7 @@ internal sealed class SkipAgreement(
         }
 
         failures.HandleAnnouncement(envelope, announcement);
-        if (self.Skips.AwaitedBySetting is { } skip && announcement.HasCompleted(skip))
+        if (skips.AwaitedBySetting is { } skip && announcement.HasCompleted(skip))
         {
             shutdown.Fail(
                 $"{self.Options.Name} cannot skip {skip.Description}, because {announcement.Name} has applied it: remove "
@@ -52,7 +52,7 @@ internal sealed class SkipAgreement(
         }
 
         failures.Advance();
-        if (self.Skips.Awaited is not { } skip || self.IsFailed)
+        if (skips.Awaited is not { } skip || self.IsFailed)
         {
             NextDeadline = MonoTime.Never;
             return false;
@@ -68,7 +68,7 @@ internal sealed class SkipAgreement(
         List<ConfiguredServer> others =
             self.IsRecoveredAlone ? [] : [.. self.Raft.Configuration.Servers.ToArray().Where(server => server.Id != self.Id)];
         List<ConfiguredServer> missing = others.FindAll(server => !Agrees(server, skip, now));
-        if (skip != _polledSkip || self.Skips.AwaitedByPromise != _polledPromise || now >= NextDeadline)
+        if (skip != _polledSkip || skips.AwaitedByPromise != _polledPromise || now >= NextDeadline)
         {
             if (skip == _polledSkip && now >= NextDeadline && missing.FindAll(one => NeedsOperator(one, now)) is [_, ..] absent)
             {
@@ -76,7 +76,7 @@ internal sealed class SkipAgreement(
             }
 
             _polledSkip = skip;
-            _polledPromise = self.Skips.AwaitedByPromise;
+            _polledPromise = skips.AwaitedByPromise;
             NextDeadline = now + self.Options.AnnounceInterval;
             others.ForEach(server => announcer.Announce(members.AddressOf(server), wantsResponse: true));
         }
@@ -87,14 +87,14 @@ internal sealed class SkipAgreement(
     // Returns the skip to propose now that the others wait, if any. Only an operator may decide without a removed server.
     private Skip? Decide(Skip skip, List<ConfiguredServer> others)
     {
-        Skip? own = self.Skips.AwaitedBySetting ?? self.Skips.AwaitedByPromise;
+        Skip? own = skips.AwaitedBySetting ?? skips.AwaitedByPromise;
         int promised = others.Count(server => members.Find(server)?.Announcement?.PromisedSkip == skip);
         if (own is not { } awaited || (!awaited.IsAutomatic && promised == 0))
         {
             return own;
         }
 
-        if (self.Skips.Members.FindRemovedAfter(skip.Index, static _ => true) is not null || !AreAllMembers(others))
+        if (skips.Members.FindRemovedAfter(skip.Index, static _ => true) is not null || !AreAllMembers(others))
         {
             return null;
         }
@@ -104,21 +104,21 @@ internal sealed class SkipAgreement(
 
     // An engine may use an earlier configuration than its log has, and may have one that it has not stored yet.
     private bool AreAllMembers(List<ConfiguredServer> others) =>
-        self.Skips.Members.Latest.Members.Concat(self.Raft.LatestConfiguration.Members)
+        skips.Members.Latest.Members.Concat(self.Raft.LatestConfiguration.Members)
             .All(member => member.Disk == self.Disk || others.Exists(other => other.Disk == member.Disk))
-        && self.Skips.Members.Latest.Members.All(member => self.Raft.LatestConfiguration.Contains(member.Id));
+        && skips.Members.Latest.Members.All(member => self.Raft.LatestConfiguration.Contains(member.Id));
 
     private bool Agrees(in ConfiguredServer server, Skip skip, MonoTime now) => members.Find(server)?.Announcement is { } peer
         && (peer.AwaitedSkip == skip || peer.PromisedSkip == skip || isWaitingForSnapshot(server.Id, skip.Index, now));
 
     // A running server makes its promise by itself, however slowly it reaches the command.
     private bool NeedsOperator(in ConfiguredServer server, MonoTime now) =>
-        self.Skips.AwaitedBySetting is not null || members.Find(server) is not { } member
+        skips.AwaitedBySetting is not null || members.Find(server) is not { } member
         || !members.Detector.IsHeard(member, now);
 
     private void ReportMissing(Skip skip, string missing) => events.ReportRefusal(EventAction.Contact, ReasonCode.NotKnown,
         $"{skip.Description} is skipped only when all servers agree: start {missing}"
-        + (self.Skips.AwaitedBySetting is null ? "" : $" with {skip} in {self.Options.SkipSetting}")
+        + (skips.AwaitedBySetting is null ? "" : $" with {skip} in {self.Options.SkipSetting}")
         + "; for a server that cannot start, run raftsim help poison-command", self.Id);
 
     private bool TryPropose(Skip skip, MonoTime now)
@@ -128,7 +128,7 @@ internal sealed class SkipAgreement(
             return false;
         }
 
-        SkipCommand command = new(skip) { Id = identities.NextCommand(self.Id), Time = self.WallTimeAt(now) };
+        SkipCommand command = new(skip) { Id = identities.NextCommand(self.Id), Time = wallClock.At(now) };
         bool isAccepted = proposer.ProposeInternal(command, now) is not null;
         _proposed = isAccepted ? (self.Raft.Term, skip) : default;
         return isAccepted;

@@ -7,7 +7,8 @@ namespace RaftSim.Server;
 /// <summary>Runs the leader's autopilot: polls server stats, raises its events and executes its actions.</summary>
 internal sealed class AutopilotRunner(
     ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, StatusReports reports,
-    LeaderAutopilot autopilot, ConfigurationChanges changes, Removals removals, LeaderPreference preference)
+    LeaderAutopilot autopilot, ConfigurationChanges changes, Removals removals, LeaderPreference preference,
+    LeaderStepDown stepDown)
 {
     // The id of the action in progress; 0 for none. Its index is 0 for a leadership transfer.
     private ulong _actionId;
@@ -17,7 +18,6 @@ internal sealed class AutopilotRunner(
     // The index of the entry that admits a server, until that entry is committed; 0 for none.
     private LogIndex _admissionIndex;
 
-    private readonly LeaderStepDown _stepDown = new(self, events, members);
 
     public MonoTime NextDeadline =>
         autopilot.Driver.IsRunning ? MonoTime.Min(autopilot.Driver.NextDeadline, preference.NextDeadline) : MonoTime.Never;
@@ -51,7 +51,7 @@ internal sealed class AutopilotRunner(
             ReportLivenessChanges(now);
             autopilot.CheckLocalServer(now);
             autopilot.Driver.Tick(autopilot.GatherInputs(now), now);
-            acted = _stepDown.TryBegin(autopilot.State, now);
+            acted = stepDown.TryBegin(autopilot.State, now);
             ReportConflictingSettings();
         }
 

@@ -2,7 +2,8 @@ namespace RaftSim.Server;
 
 /// <summary>Appends the entries that <see cref="ChecksumRestartRule"/> asks for.</summary>
 internal sealed class ChecksumRestartProposer(
-    ThisServer self, IdGenerator identities, Compatibility compatibility, LeaderAutopilot autopilot, Proposer proposer)
+    ThisServer self, WallClock wallClock, IdGenerator identities, Compatibility compatibility, LeaderAutopilot autopilot,
+    Proposer proposer)
 {
     private (Term Term, LogIndex Index) _proposed;
 
@@ -21,7 +22,7 @@ internal sealed class ChecksumRestartProposer(
         InitializeAutopilotCommand command = new(self.Options.InitialAutopilot)
         {
             Id = identities.NextCommand(self.Id),
-            Time = self.WallTimeAt(now),
+            Time = wallClock.At(now),
             ChecksumRestart = restart,
         };
         if (proposer.ProposeInternal(command, now) is not { } index)

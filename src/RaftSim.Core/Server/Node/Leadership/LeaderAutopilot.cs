@@ -8,8 +8,8 @@ namespace RaftSim.Server;
 /// its actions.
 /// </summary>
 internal sealed class LeaderAutopilot(
-    ThisServer self, IdGenerator identities, MemberDirectory members, StatusReports reports, ClusterState state,
-    LeaderPreference preference)
+    ThisServer self, WallClock wallClock, SkipState skips, IdGenerator identities, MemberDirectory members,
+    StatusReports reports, ClusterState state, LeaderPreference preference)
 {
     private readonly AutopilotView _view = new(self.Options, members.Table, members.Detector, members.Names);
     private readonly AutopilotHistory _history = new();
@@ -54,7 +54,7 @@ internal sealed class LeaderAutopilot(
                 .Concat(SettingConflicts.OfReadReplicas(current, self.Options.ReconciliationEnabled))
             : [];
 
-    private bool IsSkipPending => self.Skips.NeedsAgreement(self.Raft.Status.LastIndex);
+    private bool IsSkipPending => skips.NeedsAgreement(self.Raft.Status.LastIndex);
 
     private Divergence Divergence => reports.Checksums.Latest.Divergence;
 
@@ -78,10 +78,10 @@ internal sealed class LeaderAutopilot(
     {
         RaftStatus status = self.Raft.Status;
         LogPosition last = new(status.LastIndex, status.LastTerm);
-        AutopilotInputs inputs = _view.Gather(self.Id, status.Configuration, last, state.Autopilot, now, self.WallTimeAt(now));
+        AutopilotInputs inputs = _view.Gather(self.Id, status.Configuration, last, state.Autopilot, now, wallClock.At(now));
         inputs = inputs with
         {
-            Commit = status.Commit, StallTimeout = self.StallTimeout, IsDiskStalled = _isDiskStalled,
+            Commit = status.Commit, StallTimeout = self.Options.StallTimeout, IsDiskStalled = _isDiskStalled,
             ApplyStall = reports.ApplyStall,
         };
         inputs = PruneDelays.AddTo(inputs, now);
@@ -149,7 +149,7 @@ internal sealed class LeaderAutopilot(
     public void RecordEvent(AutopilotEvent autopilotEvent, MonoTime now)
     {
         string name = autopilotEvent.Server.IsNone ? "" : members.Names.At(members.AddressOf(autopilotEvent.Server));
-        _history.Add(new(self.WallTimeAt(now), autopilotEvent.Kind, autopilotEvent.Server, name, autopilotEvent.Text));
+        _history.Add(new(wallClock.At(now), autopilotEvent.Kind, autopilotEvent.Server, name, autopilotEvent.Text));
     }
 
     /// <summary>Returns the latest health report.</summary>

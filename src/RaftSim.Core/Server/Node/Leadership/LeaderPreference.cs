@@ -8,7 +8,8 @@ namespace RaftSim.Server;
 /// Transfers leadership to the available voter with the highest priority above the leader's. Every transfer raises the leader's
 /// priority, so there is no cycle without a fault. Rules: docs/reference/AUTOPILOT.md, "Leader priority".
 /// </summary>
-internal sealed class LeaderPreference(ThisServer self, MemberDirectory members, ClusterState cluster, AvailabilityProbe probe)
+internal sealed class LeaderPreference(
+    ThisServer self, WallClock wallClock, MemberDirectory members, ClusterState cluster, AvailabilityProbe probe)
 {
     /// <summary>For how many reconcile intervals an operator's transfer holds.</summary>
     public const int HoldIntervals = 30;
@@ -227,7 +228,7 @@ internal sealed class LeaderPreference(ThisServer self, MemberDirectory members,
 
         // Unlike a promotion, this is never urgent, so a new leader also waits for the whole time.
         Duration required = cluster.Autopilot!.ServerStabilizationTime;
-        bool isStable = AutopilotEngine.IsStable(voter.Health, self.WallTimeAt(now), required);
+        bool isStable = AutopilotEngine.IsStable(voter.Health, wallClock.At(now), required);
         return isStable ? null : $"it has not been healthy for the required {required}";
     }
 

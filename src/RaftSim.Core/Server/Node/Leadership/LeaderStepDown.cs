@@ -6,7 +6,8 @@ namespace RaftSim.Server;
 /// <summary>
 /// Transfers leadership away from a server with a stalled disk or a diverged state, which the consensus engine does not detect.
 /// </summary>
-internal sealed class LeaderStepDown(ThisServer self, Reporter events, MemberDirectory members)
+internal sealed class LeaderStepDown(
+    ThisServer self, WatchedDisk disk, LocalChecksums checksums, Reporter events, MemberDirectory members)
 {
     // In election timeouts. A transfer blocks writes, so a failed one is retried only after a backoff.
     private const int BackoffTimeouts = 10;
@@ -18,8 +19,8 @@ internal sealed class LeaderStepDown(ThisServer self, Reporter events, MemberDir
     {
         // The consensus engine detects only stalled writes. Followers may be waiting for an idle leader to read old entries or a
         // snapshot.
-        bool isStalled = self.IsDiskHung(now);
-        bool isDue = (isStalled || self.HasDiverged) && now >= _notBefore;
+        bool isStalled = disk.IsHung(now);
+        bool isDue = (isStalled || checksums.HasDiverged) && now >= _notBefore;
         if (!isDue || FindSuccessor(state) is not { } successor || !self.Raft.TransferLeadership(successor, now).IsAccepted)
         {
             return false;

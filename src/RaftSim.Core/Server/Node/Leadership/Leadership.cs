@@ -22,33 +22,36 @@ internal sealed class Leadership
     private bool _isInitializing;
 
     public Leadership(
-        ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, ServerOutbox outbox,
-        ClientRequests clients, StatusReports reports, Applier applier, Compatibility compatibility, Discovery discovery,
-        AvailabilityProbe probe)
+        ThisServer self, WallClock wallClock, WatchedDisk disk, SkipState skips, Reporter events, IdGenerator identities,
+        MemberDirectory members, ServerOutbox outbox, ClientRequests clients, StatusReports reports, Applier applier,
+        Compatibility compatibility, Discovery discovery, AvailabilityProbe probe)
     {
         _self = self;
         _members = members;
         _applier = applier;
         _state = applier.State;
-        Preference = new LeaderPreference(self, members, _state, probe);
-        Autopilot = new LeaderAutopilot(self, identities, members, reports, _state, Preference);
+        Preference = new LeaderPreference(self, wallClock, members, _state, probe);
+        Autopilot = new LeaderAutopilot(self, wallClock, skips, identities, members, reports, _state, Preference);
         _configuration = new ConfigurationChanges(self, events, members, Autopilot);
         Removals = new Removals(self, members, clients, _configuration);
         CommandGate gate = new(self, members, _state);
-        _runner = new AutopilotRunner(self, events, members, outbox, reports, Autopilot, _configuration, Removals, Preference);
+        LeaderStepDown stepDown = new(self, disk, reports.Checksums, events, members);
+        _runner = new AutopilotRunner(
+            self, events, members, outbox, reports, Autopilot, _configuration, Removals, Preference, stepDown);
         Transfers = new LeadershipTransfers(self, members, clients, Autopilot, Preference);
         _clock = new LeaderClock(self, _state);
-        Proposer = new Proposer(self, clients, _state, _clock, gate);
-        _versions = new CommonVersionRecorder(self, identities, members, _state, Proposer);
-        _commandTypes = new CommandTypeRecorder(self, identities, applier, Proposer);
-        _checksumRestarts = new ChecksumRestartProposer(self, identities, compatibility, Autopilot, Proposer);
+        Proposer = new Proposer(self, wallClock, skips, clients, _state, _clock, gate);
+        _versions = new CommonVersionRecorder(self, wallClock, identities, members, _state, Proposer);
+        _commandTypes = new CommandTypeRecorder(self, wallClock, identities, applier, Proposer);
+        _checksumRestarts = new ChecksumRestartProposer(self, wallClock, identities, compatibility, Autopilot, Proposer);
         RevocationGate revocations = new(self, _state, compatibility);
         AdmissionRules rules = new(self, members, compatibility, gate, revocations);
         _admission = new Admission(self, events, members, outbox, discovery, rules, _configuration, Removals, _versions);
-        _ticks = new TickProposer(self, identities, applier, _clock, Proposer);
+        _ticks = new TickProposer(self, wallClock, identities, applier, _clock, Proposer);
         _ticks.RecordInitialWakeTime();
         RestoreProposer = new RestoreProposer(
-            self, events, identities, members, outbox, clients, _state, applier.Restores, gate, Proposer, revocations);
+            self, disk, wallClock, events, identities, members, outbox, clients, _state, applier.Restores, gate, Proposer,
+            revocations);
     }
 
     public LeaderAutopilot Autopilot { get; }

@@ -13,7 +13,8 @@ namespace RaftSim.Server;
 //    every version supports, and which is a no-op once settings exist.
 
 /// <summary>Manages leadership sessions: the periods in which leader-only jobs may run.</summary>
-internal sealed class LeadershipSessions(ThisServer self, IdGenerator identities, Applier applier, Proposer proposer)
+internal sealed class LeadershipSessions(
+    ThisServer self, WallClock wallClock, IdGenerator identities, Applier applier, Proposer proposer)
 {
     // Several consecutive confirmations may be late before a session expires.
     private const int ConfirmationsPerTimeout = 8;
@@ -120,7 +121,7 @@ internal sealed class LeadershipSessions(ThisServer self, IdGenerator identities
             session.Entry = proposer.ProposeInternal(new InitializeAutopilotCommand(self.Options.InitialAutopilot)
             {
                 Id = identities.NextCommand(self.Id),
-                Time = self.WallTimeAt(now),
+                Time = wallClock.At(now),
             }, now);
             return session.Entry is not null;
         }

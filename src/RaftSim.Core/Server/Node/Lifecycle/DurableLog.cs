@@ -6,7 +6,8 @@ namespace RaftSim.Server;
 /// <summary>
 /// Connects the consensus engine to the write-ahead log: recovery, writes, reads, compaction and disk-full handling.
 /// </summary>
-internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shutdown, IdGenerator identities, IDisk disk)
+internal sealed class DurableLog(
+    ThisServer self, SkipState skips, Reporter events, Shutdown shutdown, IdGenerator identities, WatchedDisk disk)
 {
     // The bootstrap batch precedes all batches of the Raft engine, so their sequence numbers are offset by one.
     private const ulong BootstrapSequence = 1;
@@ -55,7 +56,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     public void WriteBootstrap(RecoveredState first)
     {
         _bootstrapState = first;
-        self.Skips.Scan(first);
+        skips.Scan(first);
         _wal.Append(new LogBatch(
             BootstrapSequence, first.Cluster, first.HardState, null, new ReadOnlyMemory<LogEntry>[] { first.Entries.ToArray() }));
         _wal.Flush();
@@ -67,7 +68,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
         _lastSequence = batch.Sequence + _sequenceOffset;
         _engineState = batch.EngineState;
         _wal.Append(batch with { Sequence = _lastSequence, Cluster = self.TakeUnsavedCluster() });
-        self.Skips.Scan(batch);
+        skips.Scan(batch);
     }
 
     /// <summary>
@@ -76,7 +77,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     /// <param name="waitsForSnapshot">Whether that snapshot is not stored yet. Nothing is written or deleted until it is.</param>
     public void Flush(bool waitsForSnapshot)
     {
-        while (self.Skips.Promises.TakeRecord() is { } record)
+        while (skips.Promises.TakeRecord() is { } record)
         {
             _sequenceOffset++;
             _promises.Enqueue(++_lastSequence);
@@ -102,7 +103,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     public void MarkIfIdle() => _wal.MarkIfIdle();
 
     /// <inheritdoc cref="Autopilot.ServerStats.IsDiskStalled"/>
-    public bool IsDiskStalled(MonoTime now) => self.IsDiskHung(now) || _wal.IsWaitingForSpace;
+    public bool IsDiskStalled(MonoTime now) => disk.IsHung(now) || _wal.IsWaitingForSpace;
 
     /// <summary>Starts to measure a write and a sync, unless that is in progress.</summary>
     public void ProbeDisk(MonoTime now)
@@ -116,7 +117,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     /// <summary>Probes a disk that has been idle for a while, because only an operation shows that it hangs.</summary>
     public void ProbeIdleDisk(MonoTime now)
     {
-        if (now - MonoTime.Max(_syncedAt, _probeStartedAt) >= self.DiskHangTimeout && !_wal.HasOperations)
+        if (now - MonoTime.Max(_syncedAt, _probeStartedAt) >= disk.HangTimeout && !_wal.HasOperations)
         {
             ProbeDisk(now);
         }
@@ -159,7 +160,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
             {
                 case WriteAheadLogEventKind.Opened:
                     _engineState = _wal.Recovered.EngineState;
-                    self.Skips.Scan(_wal.Recovered);
+                    skips.Scan(_wal.Recovered);
                     return true;
                 case WriteAheadLogEventKind.Durable when _bootstrapState is not null:
                     bootstrapped = _bootstrapState;
@@ -209,7 +210,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
         while (_promises.TryPeek(out ulong promise) && promise <= sequence)
         {
             _promises.Dequeue();
-            self.Skips.Promises.RecordDurable();
+            skips.Promises.RecordDurable();
         }
 
         ulong ofEngine = sequence - (_sequenceOffset - (ulong)_promises.Count);

@@ -6,7 +6,7 @@ namespace RaftSim.Server;
 /// Stops a server. In a graceful stop, leadership is first transferred to another voter (dissertation §3.10), and in-flight
 /// requests are completed. After a fatal error, the server stops immediately.
 /// </summary>
-internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests clients, GracefulLeave leave)
+internal sealed class Shutdown(ThisServer self, SkipState skips, Reporter events, ClientRequests clients, GracefulLeave leave)
 {
     private MonoTime _stopDeadline = MonoTime.Never;
     private bool _isDrained;
@@ -33,6 +33,12 @@ internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests 
 
     /// <summary>Whether the stop waits only until the log shows which commands the server has not completed.</summary>
     public bool IsRecording => _isDrained && !CanStop;
+
+    /// <summary>
+    /// Whether a graceful stop must still record how far the state machine has got. An empty log stays empty, so that its
+    /// directory still counts as unused.
+    /// </summary>
+    public bool NeedsStopRecord => self.UndoesCommands && !self.HasEmptyLog && !skips.Promises.HasStopped;
 
     /// <summary>Whether the server has failed because its log or its snapshot is corrupt.</summary>
     public bool HasFoundCorruption { get; private set; }
@@ -84,7 +90,7 @@ internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests 
         bool canWait = self.HasConsensus && now < _stopDeadline;
         bool keepsWaiting = canWait && (IsPersisting || ShouldWait(self.Raft));
         _isDrained |= !keepsWaiting;
-        _isFinished |= _isDrained && !(canWait && (self.NeedsStopRecord || !self.Skips.Promises.IsDurable));
+        _isFinished |= _isDrained && !(canWait && (NeedsStopRecord || !skips.Promises.IsDurable));
         return true;
     }
 

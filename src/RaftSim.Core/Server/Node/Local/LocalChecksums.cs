@@ -10,6 +10,18 @@ internal sealed class LocalChecksums(ThisServer self, Reporter events, IApplySta
     public ChecksumReport Latest { get; private set; } =
         ChecksumReport.Empty with { Divergence = self.Options.DivergenceBeforeStart };
 
+    /// <summary>The latest verdict on this server's state, perhaps from before it restarted.</summary>
+    public Divergence Divergence => Latest.Divergence;
+
+    /// <summary>Whether this server's state was found to diverge from the majority's.</summary>
+    public bool HasDiverged => Divergence.IsInMinority;
+
+    /// <summary>
+    /// Whether that was found since it started. Its state must then not be sent to any other server. An earlier verdict must not
+    /// prevent that, because the comparison that clears it may need the follower that waits for the snapshot.
+    /// </summary>
+    public bool HasDivergedSinceStart { get; private set; }
+
     /// <summary>Forwards the leader's verdict, if any, and refreshes <see cref="Latest"/>.</summary>
     public void Poll(ChecksumVerdict? verdict, MonoTime now)
     {
@@ -20,7 +32,7 @@ internal sealed class LocalChecksums(ThisServer self, Reporter events, IApplySta
         Latest = apply.Checksums;
         apply.Submit(new ChecksumJob(
             poll with { Applied = self.Raft.Status.Applied, CancelsReplayCheck = self.ReplayCheckIndex == LogIndex.Zero }));
-        self.HasDivergedSinceStart = Latest.Divergence.IsInMinority;
+        HasDivergedSinceStart = Latest.Divergence.IsInMinority;
 
         // The log may have lost its end. A restore must still outdate the stored verdict.
         LogIndex storedAt = LogIndex.Min(self.Options.DivergenceBeforeStart.Index, self.RecoveredThrough);
@@ -30,7 +42,6 @@ internal sealed class LocalChecksums(ThisServer self, Reporter events, IApplySta
         }
 
         Divergence divergence = Latest.Divergence;
-        self.Divergence = divergence;
         bool isSameExceptForIndex = before.Divergence with { Index = divergence.Index } == divergence;
         bool wasReported = before.Divergence.IsDetected && isSameExceptForIndex;
         if (divergence.IsDetected && !wasReported)

@@ -4,7 +4,7 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// The context shared by all components of a server: settings, identity, cluster, consensus engine and wall clock.
+/// What nearly every part of a server reads: its settings, its identity and cluster, and its consensus engine.
 /// </summary>
 /// <param name="options">The settings.</param>
 /// <param name="engine">Creates the consensus engine; <see langword="null"/> for the built-in one.</param>
@@ -12,7 +12,6 @@ namespace RaftSim.Server;
 internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine, MonoTime createdAt)
 {
     private IConsensus? _raft;
-    private WallTime _wallClockOrigin = options.WallClockOrigin;
     private bool _isClusterUnsaved;
 
     public ServerOptions Options { get; } = options;
@@ -35,39 +34,14 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     public TypeShape? DescribedCommands =>
         Machine is SimpleStateMachine { Contract.Command: { Description.CanBeMisread: true } commands } ? commands : null;
 
-    /// <inheritdoc cref="Storage.IDisk.FreeBytes"/>
-    public Func<long?> FreeBytes { get; init; } = static () => null;
-
-    /// <inheritdoc cref="WatchedDisk.PollStall"/>
-    public Func<MonoTime, Duration> PollDiskStall { get; init; } = static _ => Duration.Zero;
-
     /// <summary>The clock for timeouts that judge a peer or the disk.</summary>
     public ListeningClock Listening { get; init; } = new();
 
     /// <summary>When the latest iteration began.</summary>
     public MonoTime HandledAt { get; set; } = createdAt;
 
-    public Duration DiskHangTimeout => Options.ElectionTimeout * 5;
-
-    /// <summary>How long a server may make no progress in storing or applying committed entries.</summary>
-    /// <remarks>
-    /// An entry gets the request timeout, and the server then gets the failure timeout. The default of 15 s is enough for the
-    /// largest command at 1 Mbit/s, which takes 8.4 s. The sum saturates, because neither setting has an upper limit.
-    /// </remarks>
-    public Duration StallTimeout { get; } =
-        new((long)Int128.Min((Int128)options.RequestTimeout.Nanos + options.FailureTimeout.Nanos, long.MaxValue));
-
     /// <inheritdoc cref="IStateMachine.CodeVersion"/>
     public int CodeVersion => Math.Max(0, Machine?.CodeVersion ?? 0);
-
-    /// <summary>The state machine calls that are skipped, or about to be.</summary>
-    public SkipState Skips { get; } = new(options.SkipCommands);
-
-    /// <summary>
-    /// Whether a graceful stop must still record how far the state machine has got. An empty log stays empty, so that its
-    /// directory still counts as unused.
-    /// </summary>
-    public bool NeedsStopRecord => UndoesCommands && !HasEmptyLog && !Skips.Promises.HasStopped;
 
     /// <summary>The server's id; none until the data directory has been read.</summary>
     public ServerId Id { get; private set; }
@@ -94,18 +68,6 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
 
     /// <inheritdoc cref="IConsensusEngine.IsLogPaged"/>
     public bool IsLogPaged => engine is null or { IsLogPaged: true };
-
-    /// <summary>The latest verdict on this server's state, perhaps from before it restarted.</summary>
-    public Divergence Divergence { get; set; } = options.DivergenceBeforeStart;
-
-    /// <summary>Whether this server's state was found to diverge from the majority's.</summary>
-    public bool HasDiverged => Divergence.IsInMinority;
-
-    /// <summary>
-    /// Whether that was found since it started. Its state must then not be sent to any other server. An earlier verdict must not
-    /// prevent that, because the comparison that clears it may need the follower that waits for the snapshot.
-    /// </summary>
-    public bool HasDivergedSinceStart { get; set; }
 
     /// <summary>Whether the server has had a fatal error.</summary>
     public bool IsFailed { get; private set; }
@@ -188,18 +150,5 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
         _raft = raft;
     }
 
-    /// <summary>Whether the disk has completed none of its operations for <see cref="DiskHangTimeout"/>.</summary>
-    public bool IsDiskHung(MonoTime now) => PollDiskStall(now) >= DiskHangTimeout;
-
     public void MarkFailed() => IsFailed = true;
-
-    public WallTime WallTimeAt(MonoTime now) => _wallClockOrigin + new Duration(now.Nanos);
-
-    /// <summary>Sets the wall clock at <see cref="MonoTime"/> 0, and returns by how much it has moved.</summary>
-    public Duration SetWallClock(WallTime origin)
-    {
-        Duration correction = origin - _wallClockOrigin;
-        _wallClockOrigin = origin;
-        return correction;
-    }
 }

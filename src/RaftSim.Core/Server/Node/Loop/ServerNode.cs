@@ -23,6 +23,7 @@ internal sealed class ServerNode
     private readonly Prng _prng;
     private readonly WatchedDisk _disk;
     private readonly ThisServer _self;
+    private readonly WallClock _wallClock;
     private readonly Reporter _events;
     private readonly MemberDirectory _members;
     private readonly ServerOutbox _outbox;
@@ -38,7 +39,7 @@ internal sealed class ServerNode
     private readonly Leadership _leadership;
     private readonly LeadershipSessions _leaderSessions;
     private readonly FailedCommands _failures;
-    private readonly SkipAgreement _skips;
+    private readonly SkipAgreement _skipAgreement;
     private readonly StatusChanges _changes;
     private readonly Reads _reads;
     private readonly Queries _queries;
@@ -87,52 +88,54 @@ internal sealed class ServerNode
         _engine = engine;
         _prng = prng;
 
-        _disk = new WatchedDisk(disk, Listening);
-        disk = _disk;
+        _disk = new WatchedDisk(disk, Listening, options.ElectionTimeout);
         _self = new ThisServer(options, engine, now)
         {
-            Machine = apply.Machine, FreeBytes = () => disk.FreeBytes, PollDiskStall = _disk.PollStall, Listening = Listening,
-            ReplayCheckIndex = apply.ReplayCheckIndex,
+            Machine = apply.Machine, Listening = Listening, ReplayCheckIndex = apply.ReplayCheckIndex,
         };
+        _wallClock = new WallClock(options.WallClockOrigin);
+        Skips = new SkipState(options.SkipCommands);
         _events = new Reporter(_self, events);
         IdGenerator ids = new(prng.Derive(IdentityStream));
         _members = new MemberDirectory(_self, _events, ids.CounterSeed);
         _outbox = new ServerOutbox(_self, _members, transport);
         GracefulLeave leave = new(_self, _events);
-        ClientRequests clients = new(_self, _events, _outbox, leave);
-        _shutdown = new Shutdown(_self, _events, clients, leave);
-        _log = new DurableLog(_self, _events, _shutdown, ids, disk);
+        LocalChecksums checksums = new(_self, _events, apply);
+        DivergenceGate divergence = new(options.Name, checksums);
+        ClientRequests clients = new(_self, divergence, _events, _outbox, leave);
+        _shutdown = new Shutdown(_self, Skips, _events, clients, leave);
+        _log = new DurableLog(_self, Skips, _events, _shutdown, ids, _disk);
 
         InDoubtWrites inDoubt = new(_self, clients.Pending);
-        _applier = new Applier(_self, _events, clients, inDoubt, apply);
+        _applier = new Applier(_self, Skips, _events, clients, inDoubt, apply);
         _trials = new TrialConnections(_self, _members);
-        _reports = new StatusReports(
-            _self, _members, _outbox, _log, new LocalChecksums(_self, _events, apply), _applier, _trials);
+        _reports = new StatusReports(_self, _disk, Skips, _members, _outbox, _log, checksums, _applier, _trials);
         _probe = new AvailabilityProbe(_self, _members, _outbox, _log, _shutdown, _reports);
-        _snapshots = new Snapshots(_self, _events, ids, _outbox, clients, _shutdown, _log, _applier, disk);
+        _snapshots = new Snapshots(_self, Skips, checksums, _events, ids, _outbox, clients, _shutdown, _log, _applier, _disk);
 
         Compatibility compatibility = new(_self, _members, clients, _applier.State);
-        _discovery = new Discovery(_self, _events, ids, _members, _outbox, _log, leave, compatibility, _shutdown);
+        _discovery = new Discovery(_self, Skips, _events, ids, _members, _outbox, _log, leave, compatibility, _shutdown);
         _gate = new MessageGate(_self, _events, _members, _outbox, _discovery.Misrouted, _discovery.Clones);
         _leadership = new Leadership(
-            _self, _events, ids, _members, _outbox, clients, _reports, _applier, compatibility, _discovery, _probe);
+            _self, _wallClock, _disk, Skips, _events, ids, _members, _outbox, clients, _reports, _applier, compatibility,
+            _discovery, _probe);
         _changes = new StatusChanges(_self, _events, _members, _leadership.Autopilot);
-        _leaderSessions = new LeadershipSessions(_self, ids, _applier, _leadership.Proposer);
-        _failures = new FailedCommands(_self, _members, _shutdown, _applier, _snapshots);
-        _skips = new SkipAgreement(
-            _self, _events, ids, _members, _shutdown, _applier, _failures, _discovery.Announcer, _leadership.Proposer,
-            _snapshots.Sender.IsWaitingBefore);
+        _leaderSessions = new LeadershipSessions(_self, _wallClock, ids, _applier, _leadership.Proposer);
+        _failures = new FailedCommands(_self, Skips, _members, _shutdown, _applier, _snapshots);
+        _skipAgreement = new SkipAgreement(
+            _self, _wallClock, Skips, _events, ids, _members, _shutdown, _applier, _failures, _discovery.Announcer,
+            _leadership.Proposer, _snapshots.Sender.IsWaitingBefore);
 
         _reads = new Reads(_self, ids, _members, clients.Pending);
         _queries = new Queries(ids, clients, _applier, _self.Options.RequestBytesMax);
         _followerReads = new FollowerReads(_self, ids, _outbox, clients.Pending, _applier, _queries);
         RequestTable table = new(
-            _self, clients, _reports, _applier, _snapshots.Exports, compatibility, _discovery, _leadership, _reads, _queries,
-            new StopChecks(_reports, _probe));
+            _self, _wallClock, clients, _reports, _applier, _snapshots.Exports, compatibility, _discovery, _leadership, _reads,
+            _queries, new StopChecks(_reports, _probe));
         _requests = new RequestRouter(
-            _self, _events, ids, _outbox, clients, leave, _log, _applier, inDoubt, compatibility, _reads, table,
+            _self, divergence, _events, ids, _outbox, clients, leave, _log, _applier, inDoubt, compatibility, _reads, table,
             _followerReads);
-        _waiters = new WaiterRegistry(_self, _events, _applier);
+        _waiters = new WaiterRegistry(_self, divergence, _events, _applier);
         _log.Open();
     }
 
@@ -180,7 +183,7 @@ internal sealed class ServerNode
             next = MonoTime.Min(next, MonoTime.Min(_followerReads.NextDeadline, _trials.NextDeadline));
             next = MonoTime.Min(next, MonoTime.Min(_discovery.NextDeadline, _leadership.NextDeadline));
             next = MonoTime.Min(next, MonoTime.Min(_log.NextDeadline, _snapshots.NextDeadline));
-            next = MonoTime.Min(next, MonoTime.Min(_leaderSessions.NextDeadline, _skips.NextDeadline));
+            next = MonoTime.Min(next, MonoTime.Min(_leaderSessions.NextDeadline, _skipAgreement.NextDeadline));
             return MonoTime.Min(next, MonoTime.Min(_waiters.NextDeadline, _shutdown.NextDeadline));
         }
     }
@@ -249,7 +252,7 @@ internal sealed class ServerNode
     /// <param name="origin">The corrected wall clock at <see cref="MonoTime"/> 0.</param>
     public void SetWallClock(WallTime origin)
     {
-        _leadership.Autopilot.CorrectWallClock(_self.SetWallClock(origin));
+        _leadership.Autopilot.CorrectWallClock(_wallClock.Set(origin));
     }
 
     /// <summary>Records late calls of <see cref="Handle"/>. The host adds the delays of a thread pool that it needs.</summary>
@@ -259,7 +262,7 @@ internal sealed class ServerNode
     internal bool HasManualClock { get; init; }
 
     /// <summary>Whether this server's state was found to diverge from that of the others.</summary>
-    internal Divergence Divergence => _reports.Checksums.Latest.Divergence;
+    internal Divergence Divergence => _reports.Checksums.Divergence;
 
     /// <inheritdoc cref="MembershipReasons.OutsideError"/>
     internal ErrorReply? OutsideError => _discovery.Reasons.OutsideError;
@@ -271,7 +274,7 @@ internal sealed class ServerNode
     internal bool IsReplaying => _applier.IsReplaying;
 
     /// <summary>The skips, for reading only.</summary>
-    internal SkipState Skips => _self.Skips;
+    internal SkipState Skips { get; }
 
     /// <summary>Whether the log has run out of space, and no retry has succeeded yet.</summary>
     internal bool IsDiskFull => _log.IsDiskFull;
@@ -469,7 +472,7 @@ internal sealed class ServerNode
 
     private void HandleAnnouncement(in Envelope envelope, Announcement announcement, MonoTime now)
     {
-        _skips.HandleAnnouncement(envelope, announcement);
+        _skipAgreement.HandleAnnouncement(envelope, announcement);
         switch (_discovery.HandleAnnouncement(envelope, announcement, now))
         {
             case AnnouncementOutcome.FromMember:
@@ -534,7 +537,7 @@ internal sealed class ServerNode
             resolvedInDoubt = _requests.ResolveInDoubtWrites(now);
         }
         while (!_self.IsFailed
-            && (RunLeaderDuties(now) || _leaderSessions.Advance(now) || _skips.Advance(now) || resolvedInDoubt));
+            && (RunLeaderDuties(now) || _leaderSessions.Advance(now) || _skipAgreement.Advance(now) || resolvedInDoubt));
 
         _discovery.Joining.CompleteIfAdmitted();
         _discovery.Init.CloseIfMember();

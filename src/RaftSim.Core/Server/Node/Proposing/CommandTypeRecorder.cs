@@ -1,7 +1,8 @@
 namespace RaftSim.Server;
 
 /// <summary>Records the type of a leader's commands in its log. <see cref="CommandTypeCheck"/> has the invariant.</summary>
-internal sealed class CommandTypeRecorder(ThisServer self, IdGenerator identities, Applier applier, Proposer proposer)
+internal sealed class CommandTypeRecorder(
+    ThisServer self, WallClock wallClock, IdGenerator identities, Applier applier, Proposer proposer)
 {
     private (Term Term, bool HasOlderMember) _proposed;
 
@@ -24,7 +25,7 @@ internal sealed class CommandTypeRecorder(ThisServer self, IdGenerator identitie
         InitializeAutopilotCommand command = new(self.Options.InitialAutopilot)
         {
             Id = identities.NextCommand(self.Id),
-            Time = self.WallTimeAt(now),
+            Time = wallClock.At(now),
             CommandTypes = description.Text,
         };
         if (proposer.ProposeInternal(command, now) is null)

@@ -9,7 +9,7 @@ namespace RaftSim.Server;
 
 /// <summary>Keeps <see cref="ClusterState.CommonVersion"/> up to date, on a leader that is ready.</summary>
 internal sealed class CommonVersionRecorder(
-    ThisServer self, IdGenerator identities, MemberDirectory members, ClusterState state, Proposer proposer)
+    ThisServer self, WallClock wallClock, IdGenerator identities, MemberDirectory members, ClusterState state, Proposer proposer)
 {
     private (Term Term, SupportedVersion Version) _proposed;
 
@@ -62,7 +62,7 @@ internal sealed class CommonVersionRecorder(
         InitializeAutopilotCommand command = new(self.Options.InitialAutopilot)
         {
             Id = identities.NextCommand(self.Id),
-            Time = self.WallTimeAt(now),
+            Time = wallClock.At(now),
             CommonVersion = version,
         };
         if (proposer.ProposeInternal(command, now) is null)

@@ -7,7 +7,9 @@ namespace RaftSim.Server;
 /// Appends commands to the leader's log. Commands of client sessions carry the session time (dissertation §6.3). The sessions
 /// themselves are in the apply stage: <see cref="SessionMachine"/>.
 /// </summary>
-internal sealed class Proposer(ThisServer self, ClientRequests clients, ClusterState state, LeaderClock clock, CommandGate gate)
+internal sealed class Proposer(
+    ThisServer self, WallClock wallClock, SkipState skips, ClientRequests clients, ClusterState state, LeaderClock clock,
+    CommandGate gate)
 {
     // The latest session time, when it was computed, and the leader term for which it is valid.
     private Duration _sessionTime;
@@ -101,7 +103,7 @@ internal sealed class Proposer(ThisServer self, ClientRequests clients, ClusterS
     {
         if (command is UserCommand or SessionCommand or RestoreCommand)
         {
-            if (self.Skips.Awaited is not null && self.Raft.IsApplyWindowFull)
+            if (skips.Awaited is not null && self.Raft.IsApplyWindowFull)
             {
                 clients.Complete(pending, DescribeBacklog());
                 return;
@@ -136,7 +138,7 @@ internal sealed class Proposer(ThisServer self, ClientRequests clients, ClusterS
         }
     }
 
-    private ErrorReply DescribeBacklog() => self.Skips.Awaited is { } skip
+    private ErrorReply DescribeBacklog() => skips.Awaited is { } skip
         ? new(ServerErrorKind.Busy, $"too many commands are waiting until all servers agree to skip {skip.Description}: "
             + "see raftsim status")
         : Busy;
@@ -153,7 +155,7 @@ internal sealed class Proposer(ThisServer self, ClientRequests clients, ClusterS
             ProposeRequest { Session: { } command } propose => (Of(SessionVerb.Propose, command), propose.Payload),
             _ => throw new InvariantException($"{pending.Request.GetType().Name} is not a session request"),
         };
-        Propose(pending, new SessionCommand(use, payload) { Id = pending.Command, Time = self.WallTimeAt(now) }, now);
+        Propose(pending, new SessionCommand(use, payload) { Id = pending.Command, Time = wallClock.At(now) }, now);
 
         SessionUse Of(SessionVerb verb, in SessionNumber target) => new(verb, target, Duration.Zero, _sessionTime);
     }

@@ -18,9 +18,9 @@ namespace RaftSim.Server;
 
 /// <summary>Proposes the steps by which an operator replaces the replicated state with a saved one.</summary>
 internal sealed class RestoreProposer(
-    ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, ServerOutbox outbox,
-    ClientRequests clients, ClusterState state, RestoreProgress restores, CommandGate gate, Proposer proposer,
-    RevocationGate revocations)
+    ThisServer self, WatchedDisk disk, WallClock wallClock, Reporter events, IdGenerator identities, MemberDirectory members,
+    ServerOutbox outbox, ClientRequests clients, ClusterState state, RestoreProgress restores, CommandGate gate,
+    Proposer proposer, RevocationGate revocations)
 {
     // How long a new leader waits for the free space of a server. A longer wait would exceed the default RpcHoldTimeout.
     private static readonly Duration _statsTimeout = Duration.Seconds(1);
@@ -83,7 +83,7 @@ internal sealed class RestoreProposer(
         RestoreCommand command = new(manifest is null ? step : revocations.Approve(step, manifest), request.Payload)
         {
             Id = pending.Command,
-            Time = self.WallTimeAt(now),
+            Time = wallClock.At(now),
             RequiredVersion = manifest?.UsedVersion ?? 0,
         };
         proposer.Propose(pending, command, now);
@@ -121,7 +121,7 @@ internal sealed class RestoreProposer(
         RestoreCommand abort = new(new RestoreStep(RestoreVerb.Abandon, restore.Id), default)
         {
             Id = identities.NextCommand(self.Id),
-            Time = self.WallTimeAt(now),
+            Time = wallClock.At(now),
         };
         return proposer.ProposeInternal(abort, now) is not null;
     }
@@ -183,7 +183,7 @@ internal sealed class RestoreProposer(
     // Returns whether the commit may be proposed. Otherwise refuses the request.
     private bool TryRaiseIndexes(PendingRequest pending, SnapshotManifest saved, ref RestoreStep commit, MonoTime now)
     {
-        WallTime time = self.WallTimeAt(now);
+        WallTime time = wallClock.At(now);
         if (ClientIndexes.CheckDate(time.ToDateTimeOffset(), $"the leader {self.Options.Name}") is { } wrongDate)
         {
             clients.Complete(pending, new ErrorReply(ServerErrorKind.Refused, wrongDate));
@@ -225,7 +225,7 @@ internal sealed class RestoreProposer(
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
             long? reported = members.IsAlive(server, now) ? members.Find(server)?.FreeBytes : null;
-            long? free = server.Id == self.Id ? self.FreeBytes() : reported;
+            long? free = server.Id == self.Id ? disk.FreeBytes : reported;
             if (RestoreSpace.Check(members.DisplayName(server.Id), bytes, free) is { } problem)
             {
                 return problem;

@@ -3,7 +3,8 @@ namespace RaftSim.Server;
 /// <summary>
 /// Proposes tick entries that advance the cluster time while a state machine has a timer pending and no command carries the time.
 /// </summary>
-internal sealed class TickProposer(ThisServer self, IdGenerator identities, Applier applier, LeaderClock clock, Proposer proposer)
+internal sealed class TickProposer(
+    ThisServer self, WallClock wallClock, IdGenerator identities, Applier applier, LeaderClock clock, Proposer proposer)
 {
     // A new leader continues from the last timestamp in the log. So a leader change extends a lease by at most the gap between
     // ticks, which is capped and is at most a fraction of the ended term. Otherwise a lease would never expire while terms are
@@ -69,7 +70,7 @@ internal sealed class TickProposer(ThisServer self, IdGenerator identities, Appl
         TickCommand tick = new()
         {
             Id = identities.NextCommand(self.Id),
-            Time = self.WallTimeAt(now),
+            Time = wallClock.At(now),
             Clock = time,
             RequiresNullBytes = self.HasBytesInJson,
         };

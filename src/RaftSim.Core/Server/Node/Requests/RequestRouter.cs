@@ -7,10 +7,9 @@ namespace RaftSim.Server;
 /// idempotent. So a client always gets an accurate reply: done, refused, or outcome unknown.
 /// </summary>
 internal sealed class RequestRouter(
-    ThisServer self, Reporter events, IdGenerator identities, ServerOutbox outbox, ClientRequests clients,
-        GracefulLeave leave,
-    DurableLog log, Applier applier, InDoubtWrites inDoubtWrites, Compatibility compatibility, Reads reads, RequestTable table,
-    FollowerReads followerReads)
+    ThisServer self, DivergenceGate divergence, Reporter events, IdGenerator identities, ServerOutbox outbox,
+    ClientRequests clients, GracefulLeave leave, DurableLog log, Applier applier, InDoubtWrites inDoubtWrites,
+    Compatibility compatibility, Reads reads, RequestTable table, FollowerReads followerReads)
 {
     // A retransmitted write must still be in the window, after all reads and writes that its origin has numbered meanwhile.
     private const int WindowWidth = 1 << 24;
@@ -290,7 +289,7 @@ internal sealed class RequestRouter(
         {
             table.ServeLocally(pending, now);
         }
-        else if (pending.ForwardedBy is null && DivergenceGate.Check(self, pending.Request) is { } refusal)
+        else if (pending.ForwardedBy is null && divergence.Check(pending.Request) is { } refusal)
         {
             clients.Complete(pending, refusal);
         }

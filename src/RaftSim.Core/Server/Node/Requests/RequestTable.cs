@@ -6,9 +6,9 @@ namespace RaftSim.Server;
 /// <see cref="Execute"/>.
 /// </summary>
 internal sealed class RequestTable(
-    ThisServer self, ClientRequests clients, StatusReports reports, Applier applier, SnapshotExports exports,
-        Compatibility compatibility,
-    Discovery discovery, Leadership leadership, Reads reads, Queries queries, StopChecks stopChecks)
+    ThisServer self, WallClock wallClock, ClientRequests clients, StatusReports reports, Applier applier,
+    SnapshotExports exports, Compatibility compatibility, Discovery discovery, Leadership leadership, Reads reads,
+    Queries queries, StopChecks stopChecks)
 {
     // By the first four words, HTTP clients of every release know that nothing was done, and try their next address.
     private ErrorReply Replaying => new(
@@ -101,7 +101,7 @@ internal sealed class RequestTable(
 
         Proposer proposer = leadership.Proposer;
         CommandId id = pending.Command;
-        WallTime time = self.WallTimeAt(now);
+        WallTime time = wallClock.At(now);
         switch (pending.Request)
         {
             case ProposeRequest { Session: null } propose:
@@ -166,7 +166,7 @@ internal sealed class RequestTable(
             case QueryRequest query:
                 queries.Begin(pending, query);
                 break;
-            case SaveSnapshotRequest { Stale: false } when self.HasDiverged:
+            case SaveSnapshotRequest { Stale: false } when reports.Checksums.HasDiverged:
                 clients.Complete(pending, new ErrorReply(
                     ServerErrorKind.Refused, $"the state of the leader {self.Options.Name} differs from that of the majority"));
                 break;

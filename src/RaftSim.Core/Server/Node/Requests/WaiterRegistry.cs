@@ -4,7 +4,7 @@ namespace RaftSim.Server;
 /// Holds the blocking queries that wait for an index or for events on this server. They are separate from other requests, because
 /// they are never forwarded and must not delay shutdown.
 /// </summary>
-internal sealed class WaiterRegistry(ThisServer self, Reporter events, Applier applier)
+internal sealed class WaiterRegistry(ThisServer self, DivergenceGate divergence, Reporter events, Applier applier)
 {
     // Each waiter is in the first set and in one of the others, so that a step looks only at the waiters that it completes. All
     // have the same timeout, so the order of arrival is also that of the deadlines.
@@ -62,7 +62,7 @@ internal sealed class WaiterRegistry(ThisServer self, Reporter events, Applier a
             MoveToReady(oldest);
         }
 
-        if (isIsolated || (_needingLeader > 0 && self.Divergence.WithholdsResults))
+        if (isIsolated || (_needingLeader > 0 && divergence.IsWithholding))
         {
             _watches.Where(static watch => watch.NeedsLeader).ToList().ForEach(MoveToReady);
         }
@@ -70,7 +70,7 @@ internal sealed class WaiterRegistry(ThisServer self, Reporter events, Applier a
         _ready.Sort(CompareArrival);
         foreach (Waiter waiter in _ready)
         {
-            events.Reply(waiter.Id, DivergenceGate.Check(self, waiter.Request) ?? ReplyFor(waiter.Request, buffer, isIsolated));
+            events.Reply(waiter.Id, divergence.Check(waiter.Request) ?? ReplyFor(waiter.Request, buffer, isIsolated));
         }
 
         _ready.Clear();

@@ -78,6 +78,14 @@ public sealed record ServerOptions : CommonServerOptions
     /// <inheritdoc cref="RaftOptions.UnloadedEntryAt"/>
     internal Func<LogIndex, LogEntry>? UnloadedEntryAt { get; init; }
 
+    /// <summary>How long a server may make no progress in storing or applying committed entries.</summary>
+    /// <remarks>
+    /// An entry gets the request timeout, and the server then gets the failure timeout. The default of 15 s is enough for the
+    /// largest command at 1 Mbit/s, which takes 8.4 s. The sum saturates, because neither setting has an upper limit.
+    /// </remarks>
+    internal Duration StallTimeout =>
+        new((long)Int128.Min((Int128)RequestTimeout.Nanos + FailureTimeout.Nanos, long.MaxValue));
+
     /// <summary>The memory budget for the log.</summary>
     internal LogBudget Budget => new(LogMemoryBytes);
 

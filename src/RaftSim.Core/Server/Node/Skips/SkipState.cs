@@ -1,6 +1,6 @@
 namespace RaftSim.Server;
 
-/// <summary>What a server announces about skips.</summary>
+/// <summary>The state machine calls that this server skips, or is about to skip.</summary>
 /// <param name="setting">The value of <see cref="CommonServerOptions.SkipCommands"/>.</param>
 internal sealed class SkipState(string setting)
 {

@@ -12,7 +12,8 @@ namespace RaftSim.Server;
 // entry and no vote, so a full disk blocks it. It retries about once a second.
 
 /// <summary>Schedules checkpoints of an on-disk state machine and tracks the latest durable one.</summary>
-internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutdown shutdown, Applier applier)
+internal sealed class Checkpoints(
+    ServerOptions options, bool hasStateOnDisk, IdGenerator identities, Shutdown shutdown, Applier applier)
 {
     // Bounds the size of the state machine's transaction and the replay after a restart.
     private const long BytesMax = 8 << 20;
@@ -34,7 +35,7 @@ internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutd
     public CheckpointInfo? Durable { get; private set; }
 
     /// <summary>Whether the current state can be persisted. Always true for an in-memory state.</summary>
-    public bool CanPersist => !self.HasStateOnDisk || applier.Restores.Current is null;
+    public bool CanPersist => !hasStateOnDisk || applier.Restores.Current is null;
 
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
 
@@ -120,8 +121,8 @@ internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutd
     {
         long bytes = applier.BytesCommitted - _latest.Bytes;
         return bytes >= _checkpointBytes
-            && (bytes >= Math.Min(BytesMax, self.Options.SnapshotBytes)
-                || applier.Submitted - _latest.Index >= self.Options.SnapshotEntries);
+            && (bytes >= Math.Min(BytesMax, options.SnapshotBytes)
+                || applier.Submitted - _latest.Index >= options.SnapshotEntries);
     }
 
     private void Submit(StateCheckpoint? checkpoint)

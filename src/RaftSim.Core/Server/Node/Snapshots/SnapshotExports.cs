@@ -8,7 +8,7 @@ namespace RaftSim.Server;
 /// read part by part on the server that serves the request. It does not affect the log.
 /// </summary>
 internal sealed class SnapshotExports(
-    ThisServer self, IdGenerator identities, ClientRequests clients, Applier applier, Checkpoints checkpoints)
+    ThisServer self, SkipState skips, IdGenerator identities, ClientRequests clients, Applier applier, Checkpoints checkpoints)
 {
     // Beyond this, the least recently used export is evicted.
     private const int ExportsMax = 4;
@@ -126,7 +126,7 @@ internal sealed class SnapshotExports(
         byte[] manifest = SnapshotMap.Encode(applier.CaptureManifest(handle) with
         {
             Cluster = self.Cluster, CommandTypes = null,
-            IndexFloor = LogIndex.Zero, RestoredAt = LogIndex.Zero, Skips = [.. self.Skips.Manual], SkipFloor = LogIndex.Zero,
+            IndexFloor = LogIndex.Zero, RestoredAt = LogIndex.Zero, Skips = [.. skips.Manual], SkipFloor = LogIndex.Zero,
         });
         SnapshotExport export = new(identities.NewExportId(), identities.NextNumber(), handle.Last, SnapshotPrefix.Of(manifest));
         _exports.Add(export);

@@ -7,7 +7,7 @@ namespace RaftSim.Server;
 /// Decides when the log is long enough for another snapshot. By default it must be as large as the last snapshot, so that
 /// snapshots cost about what the log does (dissertation §5.1.2).
 /// </summary>
-internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
+internal sealed class SnapshotSchedule(ThisServer self, WatchedDisk disk, SnapshotStore store)
 {
     // The multiple of its usual size that the log may reach while retained for a peer, regardless of free space.
     public const int LogGrowthFactorMax = 4;
@@ -56,7 +56,7 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
         // Cached, because this runs in every event-loop iteration and querying the free space is slow.
         if (now >= _freeSpace.Until)
         {
-            _freeSpace = (self.FreeBytes() ?? 0, now + self.Options.HeartbeatInterval);
+            _freeSpace = (disk.FreeBytes ?? 0, now + self.Options.HeartbeatInterval);
         }
 
         return bytes + StoredBytes < _freeSpace.Bytes;

@@ -6,7 +6,8 @@ namespace RaftSim.Server;
 /// Serves chunks of the stored snapshot on request. It keeps no per-transfer state and sends only the requested chunks.
 /// </summary>
 internal sealed class SnapshotSender(
-    ThisServer self, IdGenerator identities, ServerOutbox outbox, SnapshotStore store, SnapshotSchedule schedule)
+    ThisServer self, LocalChecksums checksums, IdGenerator identities, ServerOutbox outbox, SnapshotStore store,
+    SnapshotSchedule schedule)
 {
     // The limit on concurrent chunk reads for peers. Further requests are dropped, and the peers retry.
     private const int ServingMax = 64;
@@ -42,7 +43,7 @@ internal sealed class SnapshotSender(
     public void Serve(in Envelope envelope, SnapshotRequest request, MonoTime now)
     {
         // The next leader will offer its own snapshot.
-        if (self.HasDivergedSinceStart)
+        if (checksums.HasDivergedSinceStart)
         {
             return;
         }

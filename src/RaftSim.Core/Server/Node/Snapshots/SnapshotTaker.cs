@@ -7,8 +7,8 @@ namespace RaftSim.Server;
 /// read and written chunk by chunk while the server continues its work.
 /// </summary>
 internal sealed class SnapshotTaker(
-    ThisServer self, Reporter events, IdGenerator identities, Applier applier, SnapshotStore store,
-    SnapshotSchedule schedule)
+    ThisServer self, WatchedDisk disk, SkipState skips, Reporter events, IdGenerator identities, Applier applier,
+    SnapshotStore store, SnapshotSchedule schedule)
 {
     // The backoff after a failed attempt, so that a full disk is not retried on every command.
     private static readonly Duration _backoff = Duration.Seconds(10);
@@ -46,7 +46,7 @@ internal sealed class SnapshotTaker(
 
     // After an operator's restore, the log contains the whole state once more.
     private bool IsForced => _isCorrupt || applier.Restores.CompletedCount != _restoresSaved
-        || self.Skips.NeedsSnapshotAfter(self.Raft.SnapshotEnd.Index);
+        || skips.NeedsSnapshotAfter(self.Raft.SnapshotEnd.Index);
 
     private long UnsavedBytes =>
         applier.BytesSinceSnapshot + (_attempted.Snapshot == self.Raft.SnapshotEnd.Index ? _attempted.Bytes : 0);
@@ -99,7 +99,7 @@ internal sealed class SnapshotTaker(
     public void HandleWritten(MonoTime now)
     {
         // An on-disk state machine stops its server when the disk is full, so a snapshot must leave a reserve.
-        if (self.HasStateOnDisk && self.FreeBytes() < RestoreSpace.ReserveFor(_current!.Length))
+        if (self.HasStateOnDisk && disk.FreeBytes < RestoreSpace.ReserveFor(_current!.Length))
         {
             HandleFullDisk(now);
         }
@@ -188,7 +188,7 @@ internal sealed class SnapshotTaker(
         else if (result.Kind == SnapshotOpKind.Capture)
         {
             LatestCaptured = snapshot.Number;
-            snapshot.AddSkips(self.Skips.Agreed);
+            snapshot.AddSkips(skips.Agreed);
             Write(snapshot, result.Checksum);
         }
         else

@@ -27,23 +27,23 @@ internal sealed class Snapshots
     private readonly LogCompactor _compactor;
 
     public Snapshots(
-        ThisServer self, Reporter events, IdGenerator identities, ServerOutbox outbox, ClientRequests clients, Shutdown shutdown,
-        DurableLog log, Applier applier, IDisk disk)
+        ThisServer self, SkipState skips, LocalChecksums checksums, Reporter events, IdGenerator identities, ServerOutbox outbox,
+        ClientRequests clients, Shutdown shutdown, DurableLog log, Applier applier, WatchedDisk disk)
     {
         _self = self;
         _events = events;
         _shutdown = shutdown;
         _log = log;
         _store = new SnapshotStore(disk);
-        SnapshotSchedule schedule = new(self, _store);
-        _taker = new SnapshotTaker(self, events, identities, applier, _store, schedule);
-        _checkpoints = new Checkpoints(self, identities, shutdown, applier);
+        SnapshotSchedule schedule = new(self, disk, _store);
+        _taker = new SnapshotTaker(self, disk, skips, events, identities, applier, _store, schedule);
+        _checkpoints = new Checkpoints(self.Options, self.HasStateOnDisk, identities, shutdown, applier);
         _installer = new SnapshotInstaller(self, events, identities, shutdown, applier, _store, _checkpoints);
         Fetcher = new SnapshotFetcher(self, events, outbox, _store);
-        Sender = new SnapshotSender(self, identities, outbox, _store, schedule);
-        Exports = new SnapshotExports(self, identities, clients, applier, _checkpoints);
+        Sender = new SnapshotSender(self, checksums, identities, outbox, _store, schedule);
+        Exports = new SnapshotExports(self, skips, identities, clients, applier, _checkpoints);
         _compactor = new LogCompactor(self, events, applier, _checkpoints, _taker, Sender, schedule, _store);
-        Rebuilder = new StateRebuilder(self, identities, shutdown, applier.Queue, _store, _taker);
+        Rebuilder = new StateRebuilder(self, skips, identities, shutdown, applier.Queue, _store, _taker);
     }
 
     public SnapshotFetcher Fetcher { get; }

@@ -15,7 +15,8 @@ namespace RaftSim.Server;
 /// are read from the disk, piece by piece.
 /// </summary>
 internal sealed class StateRebuilder(
-    ThisServer self, IdGenerator identities, Shutdown shutdown, ApplyQueue queue, SnapshotStore store, SnapshotTaker taker)
+    ThisServer self, SkipState skips, IdGenerator identities, Shutdown shutdown, ApplyQueue queue, SnapshotStore store,
+    SnapshotTaker taker)
 {
     private const int ReplayBatchMax = 1_000;
 
@@ -179,7 +180,7 @@ internal sealed class StateRebuilder(
             _phase = Phase.Ending;
         }
 
-        Submit(new(Skip.Tag(batch.ToArray(), self.Skips.Agreed), RestoresInitialState: false, IsLast: _phase == Phase.Ending));
+        Submit(new(Skip.Tag(batch.ToArray(), skips.Agreed), RestoresInitialState: false, IsLast: _phase == Phase.Ending));
         return true;
     }
 
