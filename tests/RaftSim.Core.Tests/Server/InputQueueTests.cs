@@ -56,6 +56,6 @@ public sealed class InputQueueTests
 
         _inputs.ClearTaken();
 
-        Assert.Equal((null, 2UL), (round[0].Body, _inputs.Take()[0].Id));
+        Assert.Equal((null, 2UL), (round[0].Body.Value, _inputs.Take()[0].Id));
     }
 }

@@ -17,7 +17,7 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
     // The last simulation step in which each stats report was accurate. A clone's report is keyed by the clone's address,
     // because a leader may accept it only for a server that is configured at that address.
     private readonly Lookup<(ServerId Server, ServerAddress Copy, ServerStats Stats), long> _reports = new();
-    private readonly PerServer<List<(Envelope Reply, MonoTime At)>> _received = new(_ => []);
+    private readonly PerServer<List<(Envelope Reply, ServerStats Stats, MonoTime At)>> _received = new(_ => []);
     private readonly PerServer<LeaderTerm?> _leading = new(_ => null);
     private readonly Lookup<ulong, Validity> _states = new();
     private readonly Lookup<ServerRequest, long> _calls = new(ReferenceEqualityComparer.Instance);
@@ -64,9 +64,9 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
     /// <inheritdoc/>
     public void Received(int server, in Envelope envelope)
     {
-        if (envelope.Message.Kind == ServerMessageKind.StatsReply && _leading[server] is not null)
+        if (envelope.Message.Body is StatsReply received && _leading[server] is not null)
         {
-            _received[server].Add((envelope, contacts.ViewOf(server).Now));
+            _received[server].Add((envelope, received.Stats, contacts.ViewOf(server).Now));
         }
     }
 
@@ -311,9 +311,9 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
     // A leader subtracts its own stalls from a reported last contact. The result is as recent as that report.
     private void RecordReportsWithoutStalls(int leader)
     {
-        foreach ((Envelope reply, MonoTime at) in _received[leader])
+        foreach ((Envelope reply, ServerStats reported, MonoTime at) in _received[leader])
         {
-            ServerStats stats = LogStatsOf(((StatsReply)reply.Message.Body!).Stats);
+            ServerStats stats = LogStatsOf(reported);
             Duration listened = (contacts.ViewOf(leader) with { Now = at }).ListenedSince(at + (stats.LastContact * -1));
             foreach (ServerAddress clone in (ReadOnlySpan<ServerAddress>)[default, reply.FromAddress])
             {

@@ -28,7 +28,7 @@ internal sealed class JoinReplyChecker : IReplyChecker
     /// <inheritdoc/>
     public void Received(int server, in Envelope envelope)
     {
-        if (envelope.Message.Kind != ServerMessageKind.Announcement)
+        if (envelope.Message.Body is not Announcement announcement)
         {
             return;
         }
@@ -37,7 +37,7 @@ internal sealed class JoinReplyChecker : IReplyChecker
         {
             if (join.Incoming.Server.Number == server && join.Incoming.IsOpen)
             {
-                join.Record(envelope, (Announcement)envelope.Message.Body!);
+                join.Record(envelope, announcement);
             }
         }
     }

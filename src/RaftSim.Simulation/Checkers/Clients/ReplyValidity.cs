@@ -109,7 +109,7 @@ internal sealed class ReplyValidity : IBuiltInChecker
     /// </summary>
     private void OnSendAttempt(int server, in Envelope envelope)
     {
-        if (envelope.Message.Kind == ServerMessageKind.ForwardReply && envelope.Message.Body is ForwardedReply response
+        if (envelope.Message.Body is ForwardedReply response
             && _forwarded[server].TryFind((response.Command, response.Term), out TrackedCall call)
             && ReferenceRules.IsNonIdempotent(call.Request))
         {
@@ -133,12 +133,12 @@ internal sealed class ReplyValidity : IBuiltInChecker
     /// <inheritdoc/>
     public void Sent(int server, in Envelope envelope)
     {
-        if (envelope.Message.Kind == ServerMessageKind.ForwardReply && envelope.Message.Body is ForwardedReply response
+        if (envelope.Message.Body is ForwardedReply response
             && _forwarded[server].TryFind((response.Command, response.Term), out TrackedCall call))
         {
             CheckReply(call, response.Reply);
         }
-        else if (envelope.Message.Kind == ServerMessageKind.Forward && envelope.Message.Body is ForwardedRequest forwarded)
+        else if (envelope.Message.Body is ForwardedRequest forwarded)
         {
             if (forwarded.Request is ReadIndexRequest)
             {
@@ -175,11 +175,11 @@ internal sealed class ReplyValidity : IBuiltInChecker
     private void Receive(SimServer server, in Envelope envelope, MonoTime now)
     {
         _contacts[server.Number].Record(envelope, server.Node!, now);
-        if (envelope.Message.Kind == ServerMessageKind.ForwardReply)
+        if (envelope.Message.Body is ForwardedReply response)
         {
-            _received.Add(((ForwardedReply)envelope.Message.Body!).Reply);
+            _received.Add(response.Reply);
         }
-        else if (envelope.Message.Kind == ServerMessageKind.Forward && envelope.Message.Body is ForwardedRequest forwarded
+        else if (envelope.Message.Body is ForwardedRequest forwarded
             && !_forwarded[server.Number].Contains((forwarded.Command, forwarded.Term))
             && RequestKinds.Of(forwarded.Request) is { } kind)
         {

@@ -103,7 +103,7 @@ internal sealed class StatesOnDisk(AppliedRestores restores) : IBuiltInChecker
         {
             state.SnapshotRequests++;
         }
-        else if (envelope.Message.Kind == ServerMessageKind.SnapshotChunk && envelope.Message.Body is SnapshotChunk chunk)
+        else if (envelope.Message.Body is SnapshotChunk chunk)
         {
             state.SnapshotIndex = LogIndex.Max(state.SnapshotIndex, chunk.Snapshot.Last.Index);
         }

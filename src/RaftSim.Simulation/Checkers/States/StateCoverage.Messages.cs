@@ -12,16 +12,15 @@ internal sealed partial class StateCoverage
     /// <inheritdoc/>
     public void Sent(int server, in Envelope envelope)
     {
-        switch (envelope.Message.Kind)
+        switch (envelope.Message.Body)
         {
-            case ServerMessageKind.Raft when envelope.Message.Raft is { Kind: RaftMessageKind.VoteReply, Reject: false } vote:
+            case null when envelope.Message.Raft is { Kind: RaftMessageKind.VoteReply, Reject: false } vote:
                 _nodes[server].VoteSentTerm = vote.Term;
                 break;
-            case ServerMessageKind.SnapshotRequest:
-                OnChunkRequest(_nodes[server], envelope.To, (SnapshotRequest)envelope.Message.Body!);
+            case SnapshotRequest request:
+                OnChunkRequest(_nodes[server], envelope.To, request);
                 break;
-            case ServerMessageKind.SnapshotChunk:
-                SnapshotChunk chunk = (SnapshotChunk)envelope.Message.Body!;
+            case SnapshotChunk chunk:
                 Mark(SimState.SnapshotReplaced, chunk.Bytes.IsEmpty);
                 Mark(SimState.SnapshotOfMany, chunk.Chunks >= ManyChunks);
                 break;

@@ -133,7 +133,7 @@ internal sealed class RecordedMessages(RunRecord record) : IMessageRecorder
         return message;
     }
 
-    private static string Summarize(object? body) => body switch
+    private static string Summarize(MessageBody? body) => body switch
     {
         ForwardedRequest forwarded => $"request of term {forwarded.Term} {Tracer.Summarize(forwarded.Request)}",
         ForwardedReply reply => $"reply of term {reply.Term}: {RequestSummary.Summarize(reply.Reply)}",
@@ -143,6 +143,6 @@ internal sealed class RecordedMessages(RunRecord record) : IMessageRecorder
         Announcement announcement => announcement.WantsAnswer ? "requests a response" : "",
         StatsRequest stats => $"round {stats.Round}",
         StatsReply stats => $"round {stats.Round}",
-        _ => "",
+        null => "",
     };
 }

@@ -22,14 +22,13 @@ internal sealed class CloneDetector(
         }
 
         if (envelope.FromDisk != self.Disk || envelope.FromAddress.IsSameAs(self.Options.Address)
-            || envelope.Message.Kind != ServerMessageKind.Announcement)
+            || envelope.Message.Body is not Announcement announcement)
         {
             joining.HandleLoopback(envelope);
             return;
         }
 
         // The process with the newer configuration entry is better informed about which of the two is the original.
-        Announcement announcement = (Announcement)envelope.Message.Body!;
         ConfiguredServer localEntry = members.LocalEntry;
         bool isOriginal = members.Addresses.PreviousAddress(localEntry).IsNone && announcement.AddedAt <= localEntry.AddedAt;
         RecordClone(envelope.FromAddress, isOriginal, now);

@@ -49,6 +49,16 @@ internal enum ServerInputKind : byte
     Replayed,
 }
 
+/// <summary>How a trial connection has ended.</summary>
+/// <param name="Peer">The server that was tried.</param>
+/// <param name="Failure">The cause of its failure; empty if it has succeeded.</param>
+internal sealed record TrialOutcome(ServerId Peer, string Failure);
+
+/// <summary>What an input holds by reference. Messages and the results of the disk are frequent, and are held by value.</summary>
+internal readonly union InputBody(
+    ServerRequest, IReadOnlyList<ApplyResult>, ApplyFailure, QueryResult, SnapshotOpResult, ILeadershipSessionHolder,
+    ServerAddress, TrialOutcome, string);
+
 /// <summary>One input to a server's event loop.</summary>
 internal readonly struct ServerInput
 {
@@ -67,7 +77,7 @@ internal readonly struct ServerInput
         Completion = completion;
     }
 
-    private ServerInput(ServerInputKind kind, ulong number, object? body)
+    private ServerInput(ServerInputKind kind, ulong number, InputBody body)
     {
         Kind = kind;
         Id = number;
@@ -86,7 +96,7 @@ internal readonly struct ServerInput
 
     internal ulong Id { get; }
 
-    internal object? Body { get; }
+    internal InputBody Body { get; }
 
     /// <summary>A message arrived.</summary>
     public static ServerInput Received(in Envelope envelope) => new(envelope);
@@ -98,7 +108,7 @@ internal readonly struct ServerInput
     /// The user's state machine has applied everything submitted up to and including <paramref name="through"/>.
     /// </summary>
     public static ServerInput Applied(LogIndex through, IReadOnlyList<ApplyResult> results) =>
-        new(ServerInputKind.Applied, through.Value, results);
+        new(ServerInputKind.Applied, through.Value, new InputBody(results));
 
     /// <summary>The user's state machine has executed the query with this ID.</summary>
     public static ServerInput Queried(ulong number, QueryResult result) =>
@@ -112,17 +122,17 @@ internal readonly struct ServerInput
     /// Asks the server to stop gracefully. Continue to call <see cref="ServerNode.Handle"/> until
     /// <see cref="ServerNode.IsReadyToStop"/>.
     /// </summary>
-    public static ServerInput StopRequested() => new(ServerInputKind.StopRequested, 0, null);
+    public static ServerInput StopRequested() => new(ServerInputKind.StopRequested, 0, default);
 
     /// <summary>
     /// A connection was refused, because no process listens at the address. If the leader was there, an election can begin
     /// without waiting for the election timeout.
     /// </summary>
-    public static ServerInput Refused(ServerAddress address) => new(ServerInputKind.Refused, 0, address.Value);
+    public static ServerInput Refused(ServerAddress address) => new(ServerInputKind.Refused, 0, address);
 
     /// <summary>The trial connection to a server has ended, with the cause of its failure or an empty string.</summary>
     public static ServerInput TrialCompleted(ServerId peer, string failure) =>
-        new(ServerInputKind.TrialCompleted, 0, (peer, failure));
+        new(ServerInputKind.TrialCompleted, 0, new TrialOutcome(peer, failure));
 
     /// <summary>
     /// A request. Its single reply arrives at <see cref="IServerEvents.Replied"/> with the same <paramref name="requestId"/>,
@@ -138,9 +148,9 @@ internal readonly struct ServerInput
     internal static ServerInput Replayed(string error) => new(ServerInputKind.Replayed, 0, error);
 
     /// <inheritdoc cref="ServerInputKind.StopAnnounced"/>
-    internal static ServerInput StopAnnounced() => new(ServerInputKind.StopAnnounced, 0, null);
+    internal static ServerInput StopAnnounced() => new(ServerInputKind.StopAnnounced, 0, default);
 
     /// <summary>A job waits for a leadership session.</summary>
     internal static ServerInput LeadershipSessionRequested(ILeadershipSessionHolder holder) =>
-        new(ServerInputKind.LeadershipSessionRequested, 0, holder);
+        new(ServerInputKind.LeadershipSessionRequested, 0, new InputBody(holder));
 }

@@ -326,26 +326,26 @@ internal sealed class ServerNode
                 HandleLogEvents(now);
                 _failures.StopIfWithdrawn();
                 break;
-            case ServerInputKind.Applied:
-                HandleApplied(new LogIndex(input.Id), (IReadOnlyList<ApplyResult>)input.Body!, now);
+            case ServerInputKind.Applied when input.Body is IReadOnlyList<ApplyResult> results:
+                HandleApplied(new LogIndex(input.Id), results, now);
                 break;
-            case ServerInputKind.ApplyFailed:
-                _failures.HandleFailure((ApplyFailure)input.Body!);
+            case ServerInputKind.ApplyFailed when input.Body is ApplyFailure failure:
+                _failures.HandleFailure(failure);
                 break;
-            case ServerInputKind.Replayed:
-                _snapshots.Rebuilder.HandleReplayed((string)input.Body!);
+            case ServerInputKind.Replayed when input.Body is string error:
+                _snapshots.Rebuilder.HandleReplayed(error);
                 break;
             case ServerInputKind.Requested when input.Body is WaitRequest wait:
                 _waiters.Accept(input.Id, wait, now);
                 break;
-            case ServerInputKind.Requested:
-                _requests.Accept(input.Id, (ServerRequest)input.Body!, now);
+            case ServerInputKind.Requested when input.Body is ServerRequest request:
+                _requests.Accept(input.Id, request, now);
                 break;
-            case ServerInputKind.Queried:
-                _queries.Complete(input.Id, (QueryResult)input.Body!);
+            case ServerInputKind.Queried when input.Body is QueryResult result:
+                _queries.Complete(input.Id, result);
                 break;
-            case ServerInputKind.SnapshotStep:
-                _snapshots.HandleStep(input.Id, (SnapshotOpResult)input.Body!, now);
+            case ServerInputKind.SnapshotStep when input.Body is SnapshotOpResult result:
+                _snapshots.HandleStep(input.Id, result, now);
                 StartIfRecovered(now);
                 break;
             case ServerInputKind.StopAnnounced:
@@ -355,14 +355,14 @@ internal sealed class ServerNode
                 _shutdown.Begin(now);
                 _leaderSessions.Stop();
                 break;
-            case ServerInputKind.LeadershipSessionRequested:
-                _leaderSessions.Add((ILeadershipSessionHolder)input.Body!);
+            case ServerInputKind.LeadershipSessionRequested when input.Body is ILeadershipSessionHolder holder:
+                _leaderSessions.Add(holder);
                 break;
-            case ServerInputKind.Refused:
-                _members.RecordRefusedConnection(new ServerAddress((string)input.Body!), now);
+            case ServerInputKind.Refused when input.Body is ServerAddress address:
+                _members.RecordRefusedConnection(address, now);
                 break;
-            case ServerInputKind.TrialCompleted when input.Body is (ServerId peer, string failure):
-                _trials.Complete(peer, failure, now);
+            case ServerInputKind.TrialCompleted when input.Body is TrialOutcome trial:
+                _trials.Complete(trial.Peer, trial.Failure, now);
                 break;
             case ServerInputKind.None:
                 break;
@@ -414,43 +414,39 @@ internal sealed class ServerNode
             return;
         }
 
-        object? body = envelope.Message.Body;
-        switch (envelope.Message.Kind)
+        switch (envelope.Message.Body)
         {
-            case ServerMessageKind.Raft:
+            // A message of the Raft engine has no body.
+            case null:
                 _discovery.Recovery.ReportIfLostLeader(envelope);
                 _gate.PassToConsensus(envelope, now);
                 break;
-            case ServerMessageKind.Announcement:
-                HandleAnnouncement(envelope, (Announcement)body!, now);
+            case Announcement announcement:
+                HandleAnnouncement(envelope, announcement, now);
                 break;
-            case ServerMessageKind.StatsRequest when body is StatsRequest { Availability: { ChosenForTerm.Value: > 0 } query }:
+            case StatsRequest { Availability: { ChosenForTerm.Value: > 0 } query }:
                 _leadership.Preference.Hold(query.ChosenForTerm, now);
                 break;
-            case ServerMessageKind.StatsRequest when body is StatsRequest { Round: 0 } probe:
+            case StatsRequest { Round: 0 } probe:
                 _probe.Respond(envelope, probe, now);
                 break;
-            case ServerMessageKind.StatsRequest:
-                _reports.RespondWithStats(envelope, (StatsRequest)body!, now);
+            case StatsRequest request:
+                _reports.RespondWithStats(envelope, request, now);
                 break;
-            case ServerMessageKind.StatsReply:
-                HandleStats(envelope, (StatsReply)body!, now);
+            case StatsReply reply:
+                HandleStats(envelope, reply, now);
                 break;
-            case ServerMessageKind.Forward:
-                _requests.AcceptForwarded(envelope, (ForwardedRequest)body!, now);
+            case ForwardedRequest forwarded:
+                _requests.AcceptForwarded(envelope, forwarded, now);
                 break;
-            case ServerMessageKind.ForwardReply:
-                _requests.HandleReply((ForwardedReply)body!, now);
+            case ForwardedReply reply:
+                _requests.HandleReply(reply, now);
                 break;
-            case ServerMessageKind.SnapshotRequest:
-                _snapshots.Sender.Serve(envelope, (SnapshotRequest)body!, now);
+            case SnapshotRequest request:
+                _snapshots.Sender.Serve(envelope, request, now);
                 break;
-            case ServerMessageKind.SnapshotChunk:
-                _snapshots.Fetcher.HandleChunk(envelope, (SnapshotChunk)body!, now);
-                break;
-            default:
-                _events.ReportRefusal(EventAction.AcceptMessage, ReasonCode.UnknownMessage,
-                    $"a message of an unknown kind came from {envelope.FromAddress}", envelope.From);
+            case SnapshotChunk chunk:
+                _snapshots.Fetcher.HandleChunk(envelope, chunk, now);
                 break;
         }
     }

@@ -5,7 +5,7 @@ namespace RaftSim.Server;
 /// <summary>
 /// A command in the log: what it does, which request it comes from, and the leader's clock when it was proposed.
 /// </summary>
-internal abstract record ClusterCommand
+internal closed record ClusterCommand
 {
     /// <summary>The lowest level at which results and events keep a null array of bytes.</summary>
     internal const int NullBytesLevel = 5;
@@ -27,8 +27,6 @@ internal abstract record ClusterCommand
     /// is upgraded.
     /// </summary>
     internal const int CurrentLevel = 7;
-
-    private protected ClusterCommand() { }
 
     /// <summary>Identifies the request that the command comes from.</summary>
     public required CommandId Id { get; init; }

@@ -50,9 +50,18 @@ public sealed record ServerMessage
         _raft = raft;
     }
 
-    private ServerMessage(ServerMessageKind kind, object body)
+    private ServerMessage(MessageBody body)
     {
-        Kind = kind;
+        Kind = body switch
+        {
+            Announcement => ServerMessageKind.Announcement,
+            StatsRequest => ServerMessageKind.StatsRequest,
+            StatsReply => ServerMessageKind.StatsReply,
+            ForwardedRequest => ServerMessageKind.Forward,
+            ForwardedReply => ServerMessageKind.ForwardReply,
+            SnapshotRequest => ServerMessageKind.SnapshotRequest,
+            SnapshotChunk => ServerMessageKind.SnapshotChunk,
+        };
         Body = body;
     }
 
@@ -62,33 +71,18 @@ public sealed record ServerMessage
     /// <summary>The message, if <see cref="Kind"/> is Raft.</summary>
     internal ref readonly RaftMessage Raft => ref _raft;
 
-    /// <summary>The message, for all other kinds.</summary>
-    internal object? Body { get; }
+    /// <summary>The message of any other kind; <see langword="null"/> for a Raft message.</summary>
+    internal MessageBody? Body { get; }
 
     /// <summary>Wraps a Raft message.</summary>
     internal static ServerMessage Of(in RaftMessage message) => new(in message);
 
-    /// <summary>Wraps an announcement.</summary>
-    internal static ServerMessage Of(Announcement message) => new(ServerMessageKind.Announcement, message);
-
-    /// <summary>Wraps a request for stats.</summary>
-    internal static ServerMessage Of(StatsRequest message) => new(ServerMessageKind.StatsRequest, message);
-
-    /// <summary>Wraps reported stats.</summary>
-    internal static ServerMessage Of(StatsReply message) => new(ServerMessageKind.StatsReply, message);
-
-    /// <summary>Wraps a request forwarded to the leader.</summary>
-    internal static ServerMessage Of(ForwardedRequest message) => new(ServerMessageKind.Forward, message);
-
-    /// <summary>Wraps a request for a chunk of a snapshot.</summary>
-    internal static ServerMessage Of(SnapshotRequest message) => new(ServerMessageKind.SnapshotRequest, message);
-
-    /// <summary>Wraps a chunk of a snapshot.</summary>
-    internal static ServerMessage Of(SnapshotChunk message) => new(ServerMessageKind.SnapshotChunk, message);
-
-    /// <summary>Wraps the reply to a forwarded request.</summary>
-    internal static ServerMessage Of(ForwardedReply message) => new(ServerMessageKind.ForwardReply, message);
+    /// <summary>Wraps a message of any other kind.</summary>
+    internal static ServerMessage Of(MessageBody body) => new(body);
 }
+
+/// <summary>A message between servers that is not one of the Raft engine.</summary>
+internal closed record MessageBody;
 
 /// <summary>The identity of the server at an address, as another server has learned it.</summary>
 /// <param name="Address">The address in the initial peer list.</param>
@@ -100,7 +94,7 @@ internal readonly record struct PeerIdentity(ServerAddress Address, ServerId Id,
 /// What a server announces about itself, to bootstrap a cluster or to be admitted to one. The envelope contains its ids and
 /// address.
 /// </summary>
-internal sealed record Announcement
+internal sealed record Announcement : MessageBody
 {
     /// <summary>The server's name, without region.</summary>
     public required string Name { get; init; }
@@ -263,7 +257,7 @@ internal enum JoinIntent : byte
 
 /// <summary>A request from the leader's autopilot for a server's stats.</summary>
 /// <param name="Round">The leader's number for this round; the response echoes it.</param>
-internal sealed record StatsRequest(ulong Round)
+internal sealed record StatsRequest(ulong Round) : MessageBody
 {
     /// <summary>The roster delta; none in round 0.</summary>
     internal RosterDelta? Roster { get; init; }
@@ -281,7 +275,7 @@ internal sealed record StatsRequest(ulong Round)
 /// <summary>A server's stats.</summary>
 /// <param name="Round">The round of the request.</param>
 /// <param name="Stats">The stats.</param>
-internal sealed record StatsReply(ulong Round, ServerStats Stats)
+internal sealed record StatsReply(ulong Round, ServerStats Stats) : MessageBody
 {
     /// <summary>Whether its disk is full.</summary>
     public bool IsDiskFull { get; init; }
@@ -308,7 +302,7 @@ internal sealed record StatsReply(ulong Round, ServerStats Stats)
 /// <summary>A request forwarded to the leader. Unless it is idempotent, the leader accepts only its first copy.</summary>
 /// <param name="Command">Identifies the request: its origin, the origin's incarnation, and a number.</param>
 /// <param name="Request">The request.</param>
-internal sealed record ForwardedRequest(CommandId Command, ServerRequest Request)
+internal sealed record ForwardedRequest(CommandId Command, ServerRequest Request) : MessageBody
 {
     /// <summary>
     /// The term in which the sender knew the receiver as the leader. The receiver refuses the request in any other term, so a
@@ -320,7 +314,7 @@ internal sealed record ForwardedRequest(CommandId Command, ServerRequest Request
 /// <summary>The reply to a forwarded request.</summary>
 /// <param name="Command">The id of the request.</param>
 /// <param name="Reply">The reply.</param>
-internal sealed record ForwardedReply(CommandId Command, ServerReply Reply)
+internal sealed record ForwardedReply(CommandId Command, ServerReply Reply) : MessageBody
 {
     /// <summary>
     /// The term of the request, so that the reply to an earlier attempt is not mistaken for the reply to a later one.
@@ -332,7 +326,7 @@ internal sealed record ForwardedReply(CommandId Command, ServerReply Reply)
 /// <param name="Id">The snapshot; none while only its last entry is known.</param>
 /// <param name="Last">The last entry that it includes.</param>
 /// <param name="Chunk">The number of the chunk, from 0.</param>
-internal sealed record SnapshotRequest(SnapshotId Id, LogPosition Last, ulong Chunk);
+internal sealed record SnapshotRequest(SnapshotId Id, LogPosition Last, ulong Chunk) : MessageBody;
 
 /// <summary>A chunk of a snapshot.</summary>
 /// <param name="Snapshot">The snapshot that the chunk belongs to.</param>
@@ -341,4 +335,5 @@ internal sealed record SnapshotRequest(SnapshotId Id, LogPosition Last, ulong Ch
 /// The chunk as it is stored, including its header; empty if the sender does not have that snapshot, or no longer.
 /// </param>
 /// <param name="Chunks">How many chunks the snapshot has.</param>
-internal sealed record SnapshotChunk(StoredSnapshot Snapshot, ulong Number, ReadOnlyMemory<byte> Bytes, ulong Chunks);
+internal sealed record SnapshotChunk(StoredSnapshot Snapshot, ulong Number, ReadOnlyMemory<byte> Bytes, ulong Chunks)
+    : MessageBody;

@@ -152,7 +152,7 @@ internal sealed class ClusterState
     internal void RaiseUsedVersion(int version) => UsedVersion = Math.Max(UsedVersion, version);
 
     /// <summary>Updates <see cref="CommandTypes"/>. A description holds only for the commands of its own term.</summary>
-    internal void RecordTypes(ClusterCommand? command, Term term) => CommandTypes = command switch
+    internal void RecordTypes(ClusterCommand command, Term term) => CommandTypes = command switch
     {
         InitializeAutopilotCommand { CommandTypes: { Length: > 0 } description } => new(description, term),
         UserCommand or SessionCommand when CommandTypes?.Term != term => null,

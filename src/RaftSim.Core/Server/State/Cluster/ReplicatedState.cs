@@ -52,7 +52,7 @@ internal sealed class ReplicatedState
     /// <summary>The restore that is in progress.</summary>
     internal LogRestore? Restoring { get; private set; }
 
-    /// <summary>Applies a committed command. Throws <see cref="InvariantException"/> if its type is not known.</summary>
+    /// <summary>Applies a committed command.</summary>
     /// <param name="command">The command, as <see cref="Wire.WireCodec.DecodeCommand"/> reads it.</param>
     /// <param name="index">The index of its entry.</param>
     /// <param name="term">The term of its entry.</param>
@@ -62,46 +62,23 @@ internal sealed class ReplicatedState
     /// </param>
     public CommandEffect Apply(ClusterCommand command, LogIndex index, Term term, out AppliedEntry entry)
     {
-        Cluster.AdvanceClock(command?.Clock ?? Duration.Zero);
-        Cluster.RaiseUsedVersion(command?.RequiredVersion ?? 0);
+        Cluster.AdvanceClock(command.Clock);
+        Cluster.RaiseUsedVersion(command.RequiredVersion);
         Cluster.RecordTypes(command, term);
-        switch (command)
+        entry = default;
+        return command switch
         {
-            case UserCommand user:
-                Cluster.RecordKey(user);
-                entry = EntryOf(user, index, term, user.Payload) with { Key = user.Key };
-                return CommandEffect.ForStateMachine;
-            case TickCommand tick:
-                entry = EntryOf(tick, index, term, default) with { IsTick = true };
-                return CommandEffect.ForStateMachine;
-            case SessionCommand session:
-                SessionUse use = Cluster.Apply(session);
-                entry = EntryOf(session, index, term, session.Payload) with { Session = use };
-                return CommandEffect.ForStateMachine;
-            case InitializeAutopilotCommand initialize:
-                bool isWritten = Cluster.Apply(initialize, index);
-                entry = RestartBy(initialize, index) is not ChecksumRestart.None and var restart
-                    ? EntryOf(initialize, index, term, default) with { ChecksumRestart = restart }
-                    : default;
-                return EffectOf(isWritten);
-            case SetAutopilotCommand set:
-                entry = default;
-                return EffectOf(Cluster.Apply(set, index));
-            case WriteRecordsCommand write:
-                entry = default;
-                return Cluster.AclRecords.Apply(write, index) ? CommandEffect.RecordsWritten : CommandEffect.RecordsKept;
-            case SkipCommand:
-                entry = default;
-                return CommandEffect.SkipAgreed;
-            case RaiseIndexCommand raise:
-                entry = default;
-                Cluster.Apply(raise, index);
-                return CommandEffect.IndexRaised;
-            case RestoreCommand restore:
-                return ApplyRestore(restore, index, term, out entry);
-            default:
-                throw new InvariantException($"entry {index} holds the unknown command {command?.GetType().Name}");
-        }
+            UserCommand user => ApplyUser(user, index, term, out entry),
+            TickCommand tick => ApplyTick(tick, index, term, out entry),
+            SessionCommand session => ApplySession(session, index, term, out entry),
+            InitializeAutopilotCommand initialize => ApplyInitialize(initialize, index, term, out entry),
+            SetAutopilotCommand set => EffectOf(Cluster.Apply(set, index)),
+            WriteRecordsCommand write =>
+                Cluster.AclRecords.Apply(write, index) ? CommandEffect.RecordsWritten : CommandEffect.RecordsKept,
+            SkipCommand => CommandEffect.SkipAgreed,
+            RaiseIndexCommand raise => ApplyRaise(raise, index),
+            RestoreCommand restore => ApplyRestore(restore, index, term, out entry),
+        };
     }
 
     /// <summary>
@@ -136,6 +113,41 @@ internal sealed class ReplicatedState
         (SnapshotManifest, TokenChanges) completed = _completedRestore!.Value;
         _completedRestore = null;
         return completed;
+    }
+
+    private CommandEffect ApplyUser(UserCommand command, LogIndex index, Term term, out AppliedEntry entry)
+    {
+        Cluster.RecordKey(command);
+        entry = EntryOf(command, index, term, command.Payload) with { Key = command.Key };
+        return CommandEffect.ForStateMachine;
+    }
+
+    private CommandEffect ApplyTick(TickCommand command, LogIndex index, Term term, out AppliedEntry entry)
+    {
+        entry = EntryOf(command, index, term, default) with { IsTick = true };
+        return CommandEffect.ForStateMachine;
+    }
+
+    private CommandEffect ApplySession(SessionCommand command, LogIndex index, Term term, out AppliedEntry entry)
+    {
+        SessionUse use = Cluster.Apply(command);
+        entry = EntryOf(command, index, term, command.Payload) with { Session = use };
+        return CommandEffect.ForStateMachine;
+    }
+
+    private CommandEffect ApplyInitialize(InitializeAutopilotCommand command, LogIndex index, Term term, out AppliedEntry entry)
+    {
+        bool isWritten = Cluster.Apply(command, index);
+        entry = RestartBy(command, index) is not ChecksumRestart.None and var restart
+            ? EntryOf(command, index, term, default) with { ChecksumRestart = restart }
+            : default;
+        return EffectOf(isWritten);
+    }
+
+    private CommandEffect ApplyRaise(RaiseIndexCommand command, LogIndex index)
+    {
+        Cluster.Apply(command, index);
+        return CommandEffect.IndexRaised;
     }
 
     private CommandEffect ApplyRestore(RestoreCommand command, LogIndex index, Term term, out AppliedEntry entry)
