@@ -60,7 +60,8 @@ internal static partial class AutopilotPlans
             { IsDown: true, IsVoter: true } when status.Voters is { } voters && (ulong)voters <= settings.MinQuorum =>
                 Invariant($"kept {Placeholder}: fewer voters than MinQuorum {settings.MinQuorum} would remain"),
             { IsDown: true } => $"will remove {Placeholder}, if enough voters remain",
-            { Role: "non-voter" } when !hasZones => $"may be promoted after {settings.ServerStabilizationTime} of health",
+            { Role: StatusRole.NonVoter } when !hasZones =>
+                $"may be promoted after {settings.ServerStabilizationTime} of health",
             _ => "",
         };
     }

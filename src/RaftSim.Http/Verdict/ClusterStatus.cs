@@ -53,7 +53,8 @@ internal sealed class ClusterStatus
     public string QueriedServer => Facts.QueriedServer.Length > 0 ? Facts.QueriedServer : "the queried server";
 
     /// <summary>The number of voters; null if the token may not read which servers vote.</summary>
-    public int? Voters => Peers.Count == 0 || Peers.Any(static server => server is { Role: "unknown", Health: not "unchecked" })
+    public int? Voters => Peers.Count == 0
+        || Peers.Any(static server => server is { Role: StatusRole.Unknown, Health: not StatusHealth.Unchecked })
         ? null
         : Peers.Count(static server => server.IsVoter);
 
@@ -61,7 +62,8 @@ internal sealed class ClusterStatus
     public int? Quorum => Voters is { } voters ? AutopilotEngine.Quorum(voters) : null;
 
     /// <summary>The number of voters that are healthy or, without a health report, alive.</summary>
-    public int WorkingVoters => Peers.Count(static server => server is { IsVoter: true, Health: "healthy" or "alive" });
+    public int WorkingVoters =>
+        Peers.Count(static server => server is { IsVoter: true, Health: StatusHealth.Healthy or StatusHealth.Alive });
 
     /// <summary>How many more voters can fail; null without a health report.</summary>
     public int? FailureTolerance => HasHealthReport && Quorum is { } quorum ? Math.Max(0, WorkingVoters - quorum) : null;
@@ -78,7 +80,7 @@ internal sealed class ClusterStatus
     public StatusServer[] Diverged => [.. Peers.Where(static server => server.Divergence.Length > 0)];
 
     /// <summary>The running servers that apply no entries, except those that are known to wait for a skip.</summary>
-    public StatusServer[] Hung => [.. Peers.Where(static server => server.Health is "cannot-apply")];
+    public StatusServer[] Hung => [.. Peers.Where(static server => server.Health is StatusHealth.CannotApply)];
 
     /// <summary>
     /// Why the queried server, or one that it refuses, is outside its cluster; then a pending skip, each server that cannot
@@ -133,8 +135,8 @@ internal sealed class ClusterStatus
     private IEnumerable<StatusServer> Recovered => Peers.Where(server => server.HasLaterRecovery && Leader is not null);
 
     private string Causes => string.Join(", ", Peers.Where(static server => server.IsFailing)
-        .CountBy(static server => server.Health, StringComparer.Ordinal)
-        .Select(static one => Invariant($"{one.Value} {one.Key}")));
+        .CountBy(static server => server.Health)
+        .Select(static one => Invariant($"{one.Value} {one.Key.ToWord()}")));
 
     private string NoLeaderReason => this switch
     {

@@ -42,7 +42,7 @@ internal static class MembershipCosts
             _ => $"{server.Name} is a voter. Without it the cluster {DescribeTolerance(status, voters - 1, working)}.",
         };
 
-        if (server.Role is "leader")
+        if (server.Role is StatusRole.Leader)
         {
             yield return $"{server.Name} is the leader. Writes pause for about a second, until another is elected.";
         }

@@ -102,7 +102,8 @@ internal static class StatusAdvice
 
     private static IEnumerable<string> StartVoters(ClusterStatus status)
     {
-        StatusServer[] down = [.. status.Peers.Where(static server => server is { IsDown: true, Role: "voter" or "unknown" })];
+        StatusServer[] down =
+            [.. status.Peers.Where(static server => server is { IsDown: true, Role: StatusRole.Voter or StatusRole.Unknown })];
         if (down.Length == 0 || status.WorkingVoters >= status.Quorum)
         {
             yield return RetryAfterElection;
@@ -128,19 +129,19 @@ internal static class StatusAdvice
         }
 
         if (status is { HasHealthReport: false, Facts.MissingPermission: null }
-            || Matching(static server => server.Health is "unchecked") is not [])
+            || Matching(static server => server.Health is StatusHealth.Unchecked) is not [])
         {
             yield return "Retry in a few seconds.";
         }
 
         // Autopilot reports a cluster as healthy as soon as it has removed the failed servers, even with too few voters left.
         if (status is { Verdict: StatusVerdict.Healthy, Voters: < 3, Facts.Reasons: [] }
-            && Matching(static server => server.Role is "non-voter") is [])
+            && Matching(static server => server.Role is StatusRole.NonVoter) is [])
         {
             // The facts do not say which servers a recovery has removed.
             bool wasRecovered = status.Facts.Servers
                 .Any(static one => one.Health is { } health && RecoveryTerms.FollowsRecovery(new(health.LastTerm)));
-            yield return Matching(static server => server.Health is "removed") is [_, ..] removed && !wasRecovered
+            yield return Matching(static server => server.Health is StatusHealth.Removed) is [_, ..] removed && !wasRecovered
                 ? $"To survive a failure, start {NamesOf(removed)} again, or add a server. One that was removed on purpose also "
                     + $"needs: raftsim server join HOST:PORT{status.AddressOption}"
                 : "To survive a failure, add servers until three vote: start each with an empty data directory, and with "
@@ -162,7 +163,8 @@ internal static class StatusAdvice
     {
         // A server that has heard from the leader within the default threshold is not slow.
         Duration usual = AutopilotConfig.Default.LastContactThreshold;
-        StatusServer[] timely = Array.FindAll(failing, server => server.Health is "no-contact" && server.LastContact <= usual);
+        StatusServer[] timely =
+            Array.FindAll(failing, server => server.Health is StatusHealth.NoContact && server.LastContact <= usual);
         if (timely is not [])
         {
             yield return $"LastContactThreshold {status.Facts.Settings?.LastContactThreshold} is too short for "
@@ -170,12 +172,14 @@ internal static class StatusAdvice
                 + $"-last-contact-threshold={usual}{status.AddressOption}";
         }
 
-        if (failing.Except(timely).Where(static one => one.Health is "no-contact" or "unhealthy").ToArray() is [_, ..] slow)
+        StatusServer[] slow =
+            [.. failing.Except(timely).Where(static one => one.Health is StatusHealth.NoContact or StatusHealth.Unhealthy)];
+        if (slow is not [])
         {
             yield return $"Check the process, network and disk of {NamesOf(slow)}.";
         }
 
-        if (Array.FindAll(failing, static server => server.Health is "lagging") is [_, ..] lagging)
+        if (Array.FindAll(failing, static server => server.Health is StatusHealth.Lagging) is [_, ..] lagging)
         {
             yield return $"Let {NamesOf(lagging)} catch up. If that does not happen, check the network and disk, or raise "
                 + Invariant($"MaxTrailingLogs from {status.Facts.Settings?.MaxTrailingLogs}.");

@@ -2,14 +2,11 @@ using RaftSim.Server;
 
 namespace RaftSim.Http.Verdict;
 
-/// <summary>The verdict on one server. Role and health are the words that an operator sees.</summary>
+/// <summary>The verdict on one server.</summary>
 /// <param name="Label">Its id, name and address.</param>
-/// <param name="Role">leader, voter, non-voter, replica, none outside the Raft configuration, or unknown.</param>
-/// <param name="Health">
-/// healthy; alive or unknown without a health report; otherwise the cause: failed, left, unreachable, no-contact, lagging,
-/// diverged, awaits-skip, cannot-apply, unchecked or unhealthy. Outside the Raft configuration: joining, refused or removed.
-/// </param>
-internal sealed record StatusServer(ServerLabel Label, string Role, string Health)
+/// <param name="Role">Its place in the Raft configuration.</param>
+/// <param name="Health">Whether it works, and if not, the cause.</param>
+internal sealed record StatusServer(ServerLabel Label, StatusRole Role, StatusHealth Health)
 {
     /// <summary>Its name, or its address if it has none or shares it with a server elsewhere. Commands accept both.</summary>
     public string Name { get; init; } = "";
@@ -48,16 +45,16 @@ internal sealed record StatusServer(ServerLabel Label, string Role, string Healt
     public bool HasLaterRecovery { get; init; }
 
     /// <summary>Whether it is in the Raft configuration.</summary>
-    public bool IsPeer => Role is not "none";
+    public bool IsPeer => Role is not StatusRole.None;
 
     /// <summary>Whether it is known to be a voter.</summary>
-    public bool IsVoter => Role is "leader" or "voter";
+    public bool IsVoter => Role is StatusRole.Leader or StatusRole.Voter;
 
     /// <summary>Whether it is in the Raft configuration, but has failed, has left or is unreachable.</summary>
-    public bool IsDown => Health is "failed" or "left" or "unreachable";
+    public bool IsDown => Health is StatusHealth.Failed or StatusHealth.Left or StatusHealth.Unreachable;
 
     /// <summary>Whether it is in the Raft configuration, and has a health problem.</summary>
-    public bool IsFailing => IsPeer && Health is not ("healthy" or "alive" or "unknown");
+    public bool IsFailing => IsPeer && Health is not (StatusHealth.Healthy or StatusHealth.Alive or StatusHealth.Unknown);
 
     /// <summary>Lists as many names as fit into a width, but at least one, and counts the others.</summary>
     public static string NamesOf(IEnumerable<StatusServer> servers, int width = 30)

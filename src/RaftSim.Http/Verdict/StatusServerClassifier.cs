@@ -19,7 +19,8 @@ internal sealed class StatusServerClassifier(ClusterFacts facts)
         return
         [
             .. all.Select(server => server with { Name = NameOf(server.Label, labels) })
-                .OrderByDescending(static server => (server.IsDown, server.IsFailing, !server.IsPeer, server.Role is "leader"))
+                .OrderByDescending(static server =>
+                    (server.IsDown, server.IsFailing, !server.IsPeer, server.Role is StatusRole.Leader))
                 .ThenBy(static server => server.Name.TrimEnd("0123456789".ToCharArray()), StringComparer.Ordinal)
                 .ThenBy(static server => server.Name.Length).ThenBy(static server => server.Name, StringComparer.Ordinal),
         ];
@@ -36,8 +37,8 @@ internal sealed class StatusServerClassifier(ClusterFacts facts)
         bool isRefused = member.IsQueried
             ? facts.OwnReasonKind is MembershipReasonKind.Removed or MembershipReasonKind.Refused
             : facts.Refuses(member.Label);
-        string running = isRefused ? "refused" : "joining";
-        return new(member.Label, "none", member.MemberStatus is "alive" ? running : "removed")
+        StatusHealth running = isRefused ? StatusHealth.Refused : StatusHealth.Joining;
+        return new(member.Label, StatusRole.None, member.MemberStatus is "alive" ? running : StatusHealth.Removed)
         {
             Version = member.Version,
             CodeVersion = member.CodeVersion,
@@ -46,19 +47,19 @@ internal sealed class StatusServerClassifier(ClusterFacts facts)
 
     private StatusServer Describe(ServerFacts peer)
     {
-        string role = peer.IsVoter switch
+        StatusRole role = peer.IsVoter switch
         {
-            _ when peer.Label.HasAddress(facts.Leader) => "leader",
-            null => "unknown",
-            true => "voter",
-            false => peer.IsReadReplica ? "replica" : "non-voter",
+            _ when peer.Label.HasAddress(facts.Leader) => StatusRole.Leader,
+            null => StatusRole.Unknown,
+            true => StatusRole.Voter,
+            false => peer.IsReadReplica ? StatusRole.Replica : StatusRole.NonVoter,
         };
 
         // A server that has never reported has no term.
         ReportedHealth? stats = peer.Health is { LastTerm: > 0 } ? peer.Health : null;
         ReportedHealth? leader = _health.FirstOrDefault(static one => one.IsLeader);
         Int128? lag = leader is null || stats is null ? null : (Int128)leader.LastIndex - stats.LastIndex;
-        StatusServer server = new(peer.Label, role, "")
+        StatusServer server = new(peer.Label, role, StatusHealth.Unknown)
         {
             Version = peer.Version,
             CodeVersion = peer.CodeVersion,
@@ -79,7 +80,7 @@ internal sealed class StatusServerClassifier(ClusterFacts facts)
         return server.IsDown ? server with { LastContact = null } : server;
     }
 
-    private string HealthOf(StatusServer server, ReportedHealth? health, string? localStatus)
+    private StatusHealth HealthOf(StatusServer server, ReportedHealth? health, string? localStatus)
     {
         // The leader's view takes precedence, because the queried server may be the one with the bad connection.
         string? status = health?.Status ?? localStatus;
@@ -88,21 +89,21 @@ internal sealed class StatusServerClassifier(ClusterFacts facts)
         return (status, health?.IsHealthy) switch
         {
             // The members do not talk to a removed server.
-            _ when _isRemoved => "unknown",
-            ("failed" or "leaving" or "left", _) when facts.Leader.Length == 0 => "unreachable",
+            _ when _isRemoved => StatusHealth.Unknown,
+            ("failed" or "leaving" or "left", _) when facts.Leader.Length == 0 => StatusHealth.Unreachable,
 
             // A server that has lost its data is alive under its old id, if that id is a setting.
-            _ when facts.Leader.Length == 0 && facts.Refuses(server.Label) => "unreachable",
-            ("failed", _) => "failed",
-            ("leaving" or "left" or "none", _) => "left",
-            (_, not null) when facts.PendingSkip?.Waiting.Contains(new(server.Label.Id)) == true => "awaits-skip",
-            _ when server.Divergence.Length > 0 => "diverged",
-            (_, true) => "healthy",
-            (_, false) when server.ApplyStall.Length > 0 => "cannot-apply",
-            (_, false) when server.LastContact is null || isContactOverdue => "no-contact",
-            (_, false) => isLagging ? "lagging" : "unhealthy",
-            _ when _health.Length > 0 => "unchecked",
-            _ => status is "alive" ? "alive" : "unknown",
+            _ when facts.Leader.Length == 0 && facts.Refuses(server.Label) => StatusHealth.Unreachable,
+            ("failed", _) => StatusHealth.Failed,
+            ("leaving" or "left" or "none", _) => StatusHealth.Left,
+            (_, not null) when facts.PendingSkip?.Waiting.Contains(new(server.Label.Id)) == true => StatusHealth.AwaitsSkip,
+            _ when server.Divergence.Length > 0 => StatusHealth.Diverged,
+            (_, true) => StatusHealth.Healthy,
+            (_, false) when server.ApplyStall.Length > 0 => StatusHealth.CannotApply,
+            (_, false) when server.LastContact is null || isContactOverdue => StatusHealth.NoContact,
+            (_, false) => isLagging ? StatusHealth.Lagging : StatusHealth.Unhealthy,
+            _ when _health.Length > 0 => StatusHealth.Unchecked,
+            _ => status is "alive" ? StatusHealth.Alive : StatusHealth.Unknown,
         };
     }
 }

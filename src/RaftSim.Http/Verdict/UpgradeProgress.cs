@@ -73,7 +73,7 @@ internal sealed class UpgradeProgress(ClusterStatus status)
 
     // A read replica replaces only a read replica, and any other server only one of its own zone.
     private static (bool IsReplica, string Zone) KindOf(StatusServer server) =>
-        server.Role is "replica" ? (true, "") : (false, server.Zone);
+        server.Role is StatusRole.Replica ? (true, "") : (false, server.Zone);
 
     private static string Describe(int count, (bool IsReplica, string Zone) kind) =>
         ClusterStatus.Plural(count, kind.IsReplica ? "read replica" : "server")
@@ -82,7 +82,7 @@ internal sealed class UpgradeProgress(ClusterStatus status)
     private string StepForNewVoters()
     {
         StatusServer[] oldVoters = Find(_upgrade.Other.Voters);
-        StatusServer[] candidates = Array.FindAll(RunningNew, static server => server.Role is not "replica");
+        StatusServer[] candidates = Array.FindAll(RunningNew, static server => server.Role is not StatusRole.Replica);
         StatusServer[] alone =
             [.. oldVoters.Where(voter => voter.Zone.Length > 0 && !candidates.Any(server => KindOf(server) == KindOf(voter)))];
         if (alone is [] && candidates.Count(static server => !server.IsVoter) >= Math.Max(1, oldVoters.Length))
@@ -93,7 +93,7 @@ internal sealed class UpgradeProgress(ClusterStatus status)
         string missing = alone is []
             ? "more servers that may vote"
             : string.Join(" and ", alone.Select(KindOf).Distinct().Select(static kind => Describe(1, kind)));
-        StatusServer[] old = alone is [] ? Array.FindAll(Old, static server => server.Role is not "replica") : alone;
+        StatusServer[] old = alone is [] ? Array.FindAll(Old, static server => server.Role is not StatusRole.Replica) : alone;
         return $"To continue the upgrade to {_upgrade.TargetVersion}, start {missing} with that version"
             + (old is [] ? "." : $", or upgrade {NamesOf(old)}.");
     }

@@ -50,8 +50,8 @@ internal static class StatusTable
                 one.IsFailing ? one : (one.Role, one.Version, one.CodeVersion, one.Health, one.UpgradeVersion, one.Zone),
             static one => one.IsFailing ? one : (one.Role, one.Version, one.CodeVersion, one.Health, one.UpgradeVersion),
             static server => (server.Role, server.Version, server.CodeVersion, server.Health),
-            static server => (server.Role is "leader", server.Health),
-            static server => (server.Role is "leader", server.IsFailing),
+            static server => (server.Role is StatusRole.Leader, server.Health),
+            static server => (server.Role is StatusRole.Leader, server.IsFailing),
         ];
         StatusServer[][] LayoutBy(Func<StatusServer, object> key) => [.. servers.GroupBy(key).Select(one => one.ToArray())];
         StatusServer[][][] layouts = [.. keys.Select(LayoutBy)];
@@ -62,7 +62,8 @@ internal static class StatusTable
     {
         return
         [
-            Common(static server => server.Role), Common(static server => server.Version), Common(static server => server.Health),
+            Common(static server => server.Role.ToWord()), Common(static server => server.Version),
+            Common(static server => server.Health.ToWord()),
             group.Max(static server => server.Lag)?.ToString(CultureInfo.InvariantCulture) ?? "-",
             group.Max(static server => server.LastContact) is { } contact ? Rounded(contact) : "-",
             Common(static server => server.Zone), Common(static server => server.UpgradeVersion),

@@ -118,7 +118,19 @@ public sealed class ClusterStatusTests
     {
         ClusterFacts facts = WithoutLeader(FactsOf("Vvv")) with { Reasons = [ReasonOf(MembershipReasonKind.Removed)] };
         AssertVerdict(facts, "AskAnother", "s1 was removed from its cluster Why How.");
-        Assert.Equal(["unknown", "unknown"], new ClusterStatus(facts).Peers.Select(static server => server.Health));
+        Assert.Equal(["unknown", "unknown"], new ClusterStatus(facts).Peers.Select(static server => server.Health.ToWord()));
+    }
+
+    [Fact]
+    public void Roles_and_health_keep_the_words_that_scripts_read()
+    {
+        Assert.Equal(
+            "unknown leader voter non-voter replica none",
+            string.Join(' ', Enum.GetValues<StatusRole>().Select(StatusWords.ToWord)));
+        Assert.Equal(
+            "unknown alive healthy failed left unreachable no-contact lagging diverged awaits-skip cannot-apply unchecked "
+            + "unhealthy joining refused removed",
+            string.Join(' ', Enum.GetValues<StatusHealth>().Select(StatusWords.ToWord)));
     }
 
     [Theory]
