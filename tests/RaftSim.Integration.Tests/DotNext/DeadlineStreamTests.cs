@@ -4,9 +4,11 @@ using RaftSim.DotNext;
 namespace RaftSim.Integration.Tests.DotNext;
 
 /// <summary>Tests the timeout of a client's request, and the end of a connection.</summary>
+[Deterministic]
 public sealed class DeadlineStreamTests
 {
     [Fact]
+    [Extended]
     public async Task A_timeout_covers_the_whole_response_and_not_the_next_request()
     {
         await using DeadlineStream client = new(new RespondingStream(), new(TimeSpan.FromMilliseconds(100)), isClient: true);

@@ -52,6 +52,7 @@ public sealed class StateMachineCallTests
     [InlineData("", false, false)]
     [InlineData(GrpcPort.Reader, true, false)]
     [InlineData(GrpcPort.Writer, true, true)]
+    [Vetted]
     public async Task Each_call_needs_its_permission(string token, bool mayQuery, bool mayApply)
     {
         FakeOperator server = new()

@@ -6,6 +6,7 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Http;
 
 /// <summary>Tests access control with tokens and policies. Source: Nomad's ACL documents.</summary>
+[Vetted]
 public sealed class AccessTests
 {
     private const string Secret = "a-secret-of-more-than-16-characters";
@@ -80,6 +81,20 @@ public sealed class AccessTests
 
         await api.SendAsync("GET", "/v1/status/peers");
         Assert.True(cluster.Requests.OfType<GetRecordsRequest>().Last().Stale);
+    }
+
+    // Two clients may both find that there is no token yet.
+    [Fact]
+    public async Task The_first_token_is_written_only_if_there_is_still_none()
+    {
+        FakeOperator cluster = new();
+        await using ApiServer api = await ApiServer.StartAsync(cluster, static options => options.Access.Enabled = true);
+
+        await api.SendAsync("PUT", "/v1/acl/bootstrap");
+
+        Assert.Contains(
+            Assert.Single(cluster.Requests.OfType<WriteRecordsRequest>()).Writes,
+            static write => write is { Name: ClusterRecord.FirstToken, Cas: 0 });
     }
 
     [Fact]

@@ -52,6 +52,7 @@ public sealed class ArchiveFormatTests
     }
 
     [Fact]
+    [Vetted]
     public async Task A_digest_is_checked_if_it_is_sent()
     {
         FakeOperator cluster = new();

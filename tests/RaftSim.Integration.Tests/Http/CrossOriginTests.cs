@@ -20,6 +20,7 @@ public sealed class CrossOriginTests
     [InlineData(Transfer, "evil.example:4646", "Origin: http://evil.example:4646", "host \"evil.example\" is not an address")]
     [InlineData(Health, "evil.example:4646", Browser, "host \"evil.example\" is not an address or name of this server")]
     [InlineData(Health, "evil.example:4646", "Accept-Language: en", "host \"evil.example\" is not an address")]
+    [Vetted]
     public async Task Foreign_page_is_rejected(string request, string host, string headers, string reason)
     {
         FakeOperator cluster = new();

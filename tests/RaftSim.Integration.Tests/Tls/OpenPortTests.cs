@@ -29,6 +29,7 @@ public sealed class OpenPortTests : IDisposable
     [InlineData("s1=localhost:4647", "0.0.0.0:0", true)]
     [InlineData("s1=localhost:4647", "[::]:0", false)]
     [InlineData("s1=localhost:4647", "[::ffff:10.0.0.1]:0", false)]
+    [Vetted]
     public async Task The_library_refuses_an_open_Raft_port_before_it_writes(string peer, string? bind, bool isDotNext)
     {
         RaftServerOptions options = new() { Name = "s1", DataFolder = Path.Combine(_directory.Path, "s1") };
@@ -53,6 +54,7 @@ public sealed class OpenPortTests : IDisposable
     }
 
     [Fact]
+    [Vetted]
     public async Task An_open_address_in_the_settings_of_TCP_is_refused()
     {
         await using ServerHost server =
@@ -85,6 +87,7 @@ public sealed class OpenPortTests : IDisposable
     [InlineData($"{OpenBoth} --tls-rpc=false", "the HTTP address 0.0.0.0:0", "--acl=false")]
     [InlineData($"{OpenBoth} {Certificates}", "the HTTP address 0.0.0.0:0", "--acl=false")]
     [InlineData("--http [::]:0 --engine dotnext", "the HTTP address [::]:0", "--acl=false")]
+    [Vetted]
     public async Task The_command_names_every_open_port_and_only_their_ways_out(string flags, string ports, string waysOut)
     {
         string error = await InProcess.FailAsync(_directory.Path, null, Server(flags));
@@ -133,6 +136,7 @@ public sealed class OpenPortTests : IDisposable
     [Theory]
     [InlineData("--tls=false", "--tls-rpc=false --acl=false")]
     [InlineData("--tls", "--acl=false")]
+    [Vetted]
     public async Task The_command_cluster_refuses_open_addresses_in_its_layout(string tls, string waysOut)
     {
         string layout = Path.Combine(_directory.Path, "cluster.json");

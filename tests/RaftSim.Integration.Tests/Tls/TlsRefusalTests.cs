@@ -49,6 +49,7 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
 
     // A certificate of another authority is refused, even if the other side trusts both.
     [Fact]
+    [Vetted]
     public async Task Other_authority_is_refused()
     {
         TlsOptions options = _foreign.Issue();
@@ -57,6 +58,24 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    [Vetted]
+    public async Task A_server_of_another_authority_gets_no_message()
+    {
+        TlsOptions options = _foreign.Issue();
+        await File.AppendAllTextAsync(options.CaFile, await File.ReadAllTextAsync(_authority.CaFile));
+        using TlsCertificates certificates = TlsCertificates.Open(options);
+        await using TcpTransport other = new(
+            TcpHarness.Defaults with { Certificates = certificates }, message => _received.TrySetResult(message));
+        other.Start();
+
+        Assert.True(_server.TrySend(Pings.To(other.Address)));
+
+        Assert.Contains("is not signed by a CA", await _logger.LineWithAsync("Cannot reach"), StringComparison.Ordinal);
+        Assert.False(_received.Task.IsCompleted);
+    }
+
+    [Fact]
+    [Vetted]
     public async Task Client_without_certificate_is_refused()
     {
         using TcpClient client = new();
@@ -83,6 +102,7 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
 
     // The same for a server with TLS that meets one without.
     [Fact]
+    [Vetted]
     public async Task Server_without_tls_is_not_used()
     {
         await using TcpTransport plain = new(TcpHarness.Defaults, _ => { }, logger: _dialer);

@@ -5,6 +5,7 @@ using RaftSim.Http;
 namespace RaftSim.Integration.Tests.Transport;
 
 /// <summary>Tests how a server without <see cref="RaftWebSocketOptions.UseTls"/> decides by its web server's bindings.</summary>
+[Vetted]
 public sealed class WebServerStateTests
 {
     [Theory]

@@ -25,6 +25,7 @@ public sealed class WebSocketCertificateTests : IDisposable
     }
 
     [Fact]
+    [Vetted]
     public async Task A_client_certificate_from_another_authority_is_refused()
     {
         await using WebHosts hosts = new();

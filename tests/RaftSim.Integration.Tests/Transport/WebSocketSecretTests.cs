@@ -23,6 +23,7 @@ public sealed class WebSocketSecretTests
     [Theory]
     [InlineData("X-Other", null)]
     [InlineData(WebSocketHeaders.Hello, "1 2 3 4 5")]
+    [Vetted]
     public async Task A_client_without_the_credentials_is_refused(string header, string? value)
     {
         await using WebHosts hosts = new();
@@ -60,6 +61,7 @@ public sealed class WebSocketSecretTests
     }
 
     [Fact]
+    [Vetted]
     public async Task A_browser_is_refused_even_without_authentication()
     {
         await using WebHosts hosts = new();
@@ -83,6 +85,7 @@ public sealed class WebSocketSecretTests
     [InlineData(null, null, "Secrets: must have one, unless ClientCertificate or AllowAnonymous is")]
     [InlineData("short", null, "Secret: must have at least 16 characters, not 5")]
     [InlineData(WebHosts.Secret, "", "Secrets: each must have at least 16 characters, not 0")]
+    [Vetted]
     public async Task A_program_without_authentication_does_not_start(string? secret, string? other, string problem)
     {
         await using WebHosts hosts = new();
@@ -148,6 +151,7 @@ public sealed class WebSocketSecretTests
     }
 
     [Fact]
+    [Vetted]
     public async Task A_recorded_connection_cannot_be_replayed()
     {
         await using WebHosts hosts = new(servers: 2);

@@ -49,6 +49,7 @@ public sealed class VariableAccessTests
         Assert.Equal(expected, PathRule.CapabilitiesOf(PolicyParser.ReadPaths(text), "default", "a"));
 
     [Fact]
+    [Vetted]
     public async Task A_deny_in_one_policy_overrides_the_grants_of_another_on_every_route()
     {
         await using ServerHost host = await VariableApiTests.SingleAsync();
@@ -74,6 +75,7 @@ public sealed class VariableAccessTests
     [InlineData("read", "200 403 403 403", "a")]
     [InlineData("write", "403 409 409 403", "")]
     [InlineData("destroy", "403 403 403 409", "")]
+    [Vetted]
     public async Task A_capability_allows_its_requests_and_reveals_nothing_else(string capability, string statuses, string listed)
     {
         await using ServerHost host = await VariableApiTests.SingleAsync();
@@ -157,6 +159,7 @@ public sealed class VariableAccessTests
 
     // A waiting list is not woken by a hidden variable, because its prefix would then reveal that path.
     [Fact]
+    [Vetted]
     public async Task A_waiting_list_ignores_hidden_variables()
     {
         await using ServerHost host = await VariableApiTests.SingleAsync();

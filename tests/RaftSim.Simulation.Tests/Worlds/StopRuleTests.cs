@@ -10,6 +10,7 @@ public sealed partial class StopRuleTests
     [Theory]
     [InlineData("crash", "does not respond")]
     [InlineData("full disk", "has a full disk")]
+    [InlineData("no free space", "has a full disk")]
     [InlineData("hung disk", "has a disk that does not complete a sync")]
     [InlineData("hung state machine", "has not applied the committed entries")]
     [InlineData("stopping", "is stopping")]
@@ -29,9 +30,10 @@ public sealed partial class StopRuleTests
                 world.Kill(faulty);
                 break;
             case "full disk":
-                world.Network.Rewrite = (from, sent) => from == faulty && sent.Message.Body is StatsReply reply
-                    ? sent with { Message = ServerMessage.Of(reply with { IsDiskFull = true }) }
-                    : sent;
+                AlterStats(world, faulty, static reply => reply with { IsDiskFull = true });
+                break;
+            case "no free space":
+                AlterStats(world, faulty, static reply => reply with { FreeBytes = 0 });
                 break;
             case "hung disk":
                 world.RunFor(Duration.Seconds(1));
@@ -57,6 +59,124 @@ public sealed partial class StopRuleTests
             StopVerdict.NotYet($"1 of 3 voters would be available, and the quorum is 2; s{faulty}.global {reason}"),
             Check(world, asked, leader));
         Assert.True(Check(world, asked, faulty).IsSafe);
+    }
+
+    [Fact]
+    public void A_voter_whose_disk_is_too_slow_for_an_election_does_not_count()
+    {
+        SimWorld world = World(1, voters: 3, newcomers: 0);
+        int leader = world.AwaitLeader();
+        int asked = world.Next(leader);
+        Duration timeout = world.At(leader).Options.ElectionTimeout;
+
+        AlterReport(world, world.Next(asked), report => report with { Sync = new(Duration.Zero, timeout) });
+
+        AssertEach([leader, asked], stopping => Assert.Matches(
+            "^1 of 3 voters .* too slow for an election$", Check(world, asked, stopping).Reason));
+    }
+
+    [Fact]
+    public void A_voter_whose_certificate_has_expired_does_not_count()
+    {
+        SimWorld world = World(1, voters: 3, newcomers: 0);
+        int asked = world.Next(world.AwaitLeader());
+        int expired = world.Next(asked);
+
+        AlterReport(world, expired, static report => report with { CertificateProblem = "its certificate has expired" });
+
+        Assert.Equal(StopVerdictKind.NotYet, Check(world, asked, asked).Kind);
+        Assert.True(Check(world, asked, expired).IsSafe);
+    }
+
+    [Fact]
+    public void A_voter_that_crashes_during_the_check_does_not_count()
+    {
+        SimWorld world = World(1, voters: 3, newcomers: 0);
+        int leader = world.AwaitLeader();
+        int asked = world.Next(leader);
+        Duration timeout = world.At(leader).Options.ElectionTimeout;
+        StopCheck check = Prepare(world, asked, asked);
+
+        // The leader delays the verdict until the last response of the other voter is older than an election timeout.
+        Duration ready = world.Now + (timeout * 3 / 2);
+        AlterStats(world, leader, reply => reply with { IsDiskFull = world.Now < ready });
+        world.Parts.Clients.After(timeout / 4, () => world.Kill(world.Next(asked)));
+
+        Assert.EndsWith("does not respond", Check(world, asked, check).Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void No_voter_may_stop_while_the_members_or_the_leader_change()
+    {
+        SimWorld world = World(1, voters: 3, newcomers: 0);
+        int asked = world.Next(world.AwaitLeader());
+        StopCheck check = Prepare(world, asked, asked);
+        AutopilotState ofFormerLeader = check.Health! with { Leader = world.Status(world.Next(asked)).Self };
+
+        Assert.Equal(
+            StopVerdict.Reconfiguring,
+            Check(world, asked, check with { Raft = check.Raft with { Index = check.Raft.Commit.Next } }));
+        Assert.Equal(
+            StopVerdict.NotYet("the leader has not checked the servers' health yet"),
+            Check(world, asked, check with { Health = ofFormerLeader }));
+    }
+
+    [Fact]
+    public void A_quorum_of_followers_does_not_replace_a_leader_that_cannot_commit()
+    {
+        SimWorld world = World(1, voters: 5, newcomers: 0);
+        int leader = world.AwaitLeader();
+        int asked = world.Next(leader);
+
+        AlterStats(world, leader, static reply => reply with { IsDiskFull = true });
+
+        Assert.Equal(StopVerdict.NotYet($"the leader s{leader}.global has a full disk"), Check(world, asked, asked));
+    }
+
+    [Fact]
+    public void The_leader_may_not_stop_while_a_voter_that_only_others_reach_could_succeed_it()
+    {
+        SimWorld world = World(1, voters: 5, newcomers: 0);
+        int leader = world.AwaitLeader();
+        int asked = world.Next(leader);
+
+        world.CutLink(asked, world.Next(asked));
+
+        Assert.Equal(
+            StopVerdict.NotYet($"s{world.Next(asked)}.global may become the leader, but does not respond"),
+            Check(world, asked, leader));
+    }
+
+    // The followers may still commit what it sends them.
+    [Fact]
+    public void A_leader_with_a_stalled_disk_may_not_stop_without_a_quorum_of_others()
+    {
+        SimWorld world = World(1, voters: 3, newcomers: 0);
+        int leader = world.AwaitLeader();
+        int asked = world.Next(leader);
+        world.CutLink(asked, world.Next(asked));
+
+        AlterStats(world, leader, static reply => reply with { Stats = reply.Stats with { IsDiskStalled = true } });
+
+        Assert.Equal(StopVerdictKind.NotYet, Check(world, asked, leader).Kind);
+    }
+
+    [Fact]
+    public void A_failed_voter_that_has_just_returned_is_needed_again()
+    {
+        SimWorld world = World(1, voters: 3, newcomers: 0);
+        int leader = world.AwaitLeader();
+        int back = world.Next(leader);
+        StopCheck check = Prepare(world, leader, back);
+        IEnumerable<AutopilotServerState> outdated = check.Health!.Servers.Select(one => one.Server.Id == check.Stopping[0]
+            ? one with { Server = one.Server with { NodeStatus = NodeStatus.Failed } }
+            : one);
+
+        world.Kill(world.Next(back));
+
+        Assert.Equal(
+            StopVerdictKind.NotYet,
+            Check(world, leader, check with { Health = check.Health with { Servers = [.. outdated] } }).Kind);
     }
 
     [Fact]
@@ -351,6 +471,14 @@ public sealed partial class StopRuleTests
         while (!verdict.IsSafe);
     }
 
+    private static void AlterStats(SimWorld world, int server, Func<StatsReply, StatsReply> change) =>
+        world.Network.Rewrite = (from, sent) => from == server && sent.Message.Body is StatsReply reply
+            ? sent with { Message = ServerMessage.Of(change(reply)) }
+            : sent;
+
+    private static void AlterReport(SimWorld world, int server, Func<AvailabilityReport, AvailabilityReport> change) =>
+        AlterStats(world, server, reply => reply.Availability is { } one ? reply with { Availability = change(one) } : reply);
+
     private static void HangDisk(SimWorld world, int server) => world.StallDisk(server, Duration.Seconds(3_600));
 
     private static void HangStateMachine(SimWorld world, int server)
@@ -361,7 +489,10 @@ public sealed partial class StopRuleTests
     }
 
     private static StopVerdict Check(SimWorld world, int asked, params int[] servers) =>
-        world.Ask<AgentReply>(asked, new GetAgentRequest { StopCheck = Prepare(world, asked, servers) }).StopVerdict!;
+        Check(world, asked, Prepare(world, asked, servers));
+
+    private static StopVerdict Check(SimWorld world, int asked, StopCheck check) =>
+        world.Ask<AgentReply>(asked, new GetAgentRequest { StopCheck = check }).StopVerdict!;
 
     private static StopCheck Prepare(SimWorld world, int asked, params int[] servers) => new(
         Array.ConvertAll(servers, server => world.At(server).Status.Self),

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftSim.Integration.Tests.Cli;
@@ -119,26 +118,16 @@ public sealed class InitTests
             (await InProcess.EndAsync(0, ".", null, "storage", "init", "--data-dir", directory)).Out;
     }
 
-    // A copy of an old file keeps its name, and a clock that was wrong shows in both.
-    [Theory]
-    [InlineData(-59, -59, true)]
-    [InlineData(-61, 0, false)]
-    [InlineData(0, -61, false)]
-    [InlineData(61, 61, false)]
-    public void A_request_lasts_for_an_hour(int minutesInName, int minutesInDate, bool isPending)
+    [Fact]
+    [Vetted]
+    public async Task A_single_server_forms_no_cluster_unasked()
     {
-        using TempDirectory directory = new();
-        DateTime now = TimeProvider.System.GetUtcNow().UtcDateTime;
-        string time = now.AddMinutes(minutesInName).ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
-        string path = Path.Combine(directory.Path, $"init-{time}");
-        File.WriteAllBytes(path, []);
-        File.SetLastWriteTimeUtc(path, now.AddMinutes(minutesInDate));
-        File.WriteAllBytes(Path.Combine(directory.Path, "init-script.sh"), []);
-        InitFile request = new(directory.Path);
+        await using Machines servers = new(Engines.Builtin, ["s1"], []);
 
-        Assert.Equal(isPending, request.DescribeExpiredDate() is null);
-        Assert.Equal((isPending, isPending), (request.IsPending(), request.Withdraw()));
-        Assert.Equal(["init-script.sh"], Directory.GetFiles(directory.Path).Select(Path.GetFileName), StringComparer.Ordinal);
+        await servers.StartAsync("s1");
+
+        await EventAsync("s1", NoData);
+        Assert.True(servers["s1"].Status.Cluster.IsNone);
     }
 
     // Few file systems store such a date, but tmpfs does.
@@ -206,6 +195,7 @@ public sealed class InitTests
     [Theory]
     [InlineData("s1,s2,s3", "it is not one of the initial peers")]
     [InlineData("", "the server at s1:1 has one, too")]
+    [Vetted]
     public async Task A_server_that_is_meant_to_join_withdraws_its_request(string peers, string cause)
     {
         await using Machines servers = new(Engines.Builtin, Names(peers), ["s1", "s4"]);

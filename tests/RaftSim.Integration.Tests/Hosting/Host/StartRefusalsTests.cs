@@ -5,6 +5,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Hosting;
 
 /// <summary>Tests that a server whose settings would lose its data or its address does not start, and writes nothing.</summary>
+[Vetted]
 public sealed class StartRefusalsTests : IDisposable
 {
     private readonly TempDirectory _directory = new();

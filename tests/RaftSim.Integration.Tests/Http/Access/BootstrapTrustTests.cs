@@ -13,6 +13,7 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Http.Access;
 
 /// <summary>Tests who may create the first token. The test server opens no socket, so its addresses are only labels.</summary>
+[Vetted]
 public sealed class BootstrapTrustTests : IAsyncLifetime
 {
     private const string Manager = "a-manager-with-more-than-16-characters";

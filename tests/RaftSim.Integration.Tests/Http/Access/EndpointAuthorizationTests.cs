@@ -49,6 +49,7 @@ public sealed class EndpointAuthorizationTests
     }
 
     [Fact]
+    [Vetted]
     public async Task The_user_of_the_other_endpoint_is_not_an_operator()
     {
         await using WebApplication app = Build();

@@ -51,6 +51,7 @@ public sealed class EndpointProtectionTests
 
     [Theory]
     [MemberData(nameof(Calls))]
+    [Vetted]
     public async Task A_host_without_a_server_of_its_own_denies_each_request_and_stops(string call, string path)
     {
         await using WebApplication app = Build(services => services.AddSingleton<IOperator>(new FakeOperator()));
@@ -97,6 +98,7 @@ public sealed class EndpointProtectionTests
     [InlineData("tokens and anonymous", 403)]
     [InlineData("anonymous", 200)]
     [InlineData("anonymous group", 200)]
+    [Vetted]
     public async Task Each_protection_lets_the_host_start_and_decides_who_gets_in(string protection, int strangerGets)
     {
         await using WebApplication app = Build(services =>

@@ -64,6 +64,7 @@ public sealed class FollowerAccessTests
     }
 
     [Fact]
+    [Vetted]
     public async Task A_follower_that_lags_asks_its_leader()
     {
         await using LocalCluster cluster = await StartAsync(Engines.Builtin);

@@ -45,6 +45,7 @@ public sealed class RestoredTokenTests
     }
 
     [Fact]
+    [Vetted]
     public async Task The_response_and_the_library_report_the_dropped_tokens()
     {
         await using ServerHost server = await TestBed.StartSingleAsync(new SumMachine());
@@ -52,8 +53,10 @@ public sealed class RestoredTokenTests
         await api.BootstrapAsync();
         byte[] archive = (await api.GetAsync(Snapshot)).Bytes;
         (string first, _) = await api.NewTokenAsync(name: "first");
+        Reply caller = await api.PutAsync("token", new { Type = "management" });
 
-        Reply restored = await api.SendAsync(HttpMethod.Put, Snapshot, Manager, new ByteArrayContent(archive));
+        Reply restored = await api.SendAsync(HttpMethod.Put, Snapshot, TextOf(caller, "SecretID"), new ByteArrayContent(archive));
+        await api.SendAsync("DELETE", "token/" + TextOf(caller, "AccessorID"));
         (string second, _) = await api.NewTokenAsync();
 
         Assert.Equal(
@@ -63,31 +66,34 @@ public sealed class RestoredTokenTests
     }
 
     [Fact]
+    [Vetted]
     public async Task A_token_that_is_deleted_during_its_upload_restores_nothing()
     {
         await using GuardedApi api = await SingleAsync();
         byte[] archive = (await api.GetAsync(Snapshot)).Bytes;
         Reply leaked = await api.PutAsync("token", new { Type = "management" });
         (_, string newer) = await api.NewTokenAsync();
-        DelayedContent upload = new(archive, () => api.SendAsync("DELETE", "token/" + TextOf(leaked, "AccessorID")));
+        PausedUpload upload = new(archive, () => api.SendAsync("DELETE", "token/" + TextOf(leaked, "AccessorID")));
 
         Reply refused = await api.SendAsync(HttpMethod.Put, Snapshot, TextOf(leaked, "SecretID"), upload);
 
         Assert.Equal((403, 200), (refused.Status, (await api.GetAsync("token/self", newer)).Status));
     }
 
-    private sealed class DelayedContent(byte[] bytes, Func<Task> before) : HttpContent
+    // The padding exceeds the buffer of the test server, so the upload pauses only when the server has begun to read it.
+    private sealed class PausedUpload(byte[] archive, Func<Task> pause) : HttpContent
     {
         protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
         {
-            await before();
-            await stream.WriteAsync(bytes);
+            await stream.WriteAsync(archive);
+            await stream.WriteAsync(new byte[1 << 20]);
+            await pause();
         }
 
         protected override bool TryComputeLength(out long length)
         {
-            length = bytes.Length;
-            return true;
+            length = 0;
+            return false;
         }
     }
 }

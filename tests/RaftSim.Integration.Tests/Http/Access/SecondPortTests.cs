@@ -9,6 +9,7 @@ using RaftSim.Grpc;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Grpc;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Tls;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -24,6 +25,7 @@ public sealed class SecondPortTests
     [InlineData("[::]:4646", false)]
     [InlineData("192.0.2.1:4646", false)]
     [InlineData("0.0.0.0:4650", true)]
+    [Vetted]
     public async Task A_port_beyond_loopback_does_not_start_unprotected(string listen, bool isGrpc)
     {
         await using WebApplication port = isGrpc
@@ -49,7 +51,22 @@ public sealed class SecondPortTests
         Assert.Equal(200, await StatusOfAsync(port));
     }
 
+    // A listener that the program adds asks for no certificate.
     [Fact]
+    [Vetted]
+    public void A_port_that_verifies_certificates_admits_no_client_without_one()
+    {
+        using TestAuthority authority = new();
+        TlsOptions files = authority.Issue();
+        files.VerifyHttpsClient = true;
+        using TlsCertificates certificates = TlsCertificates.Open(files);
+        OwnPort port = new(IPEndPoint.Parse("192.0.2.1:4646"), new() { Certificates = certificates }, new FakeOperator());
+
+        Assert.Equal((true, false), (port.VerifiesCertificates, port.Admits(new DefaultHttpContext().Connection)));
+    }
+
+    [Fact]
+    [Vetted]
     public async Task A_listener_that_the_program_adds_to_a_loopback_port_stays_closed()
     {
         await using ServerHost server = TestBed.Single(new SumMachine());
@@ -68,6 +85,7 @@ public sealed class SecondPortTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Vetted]
     public async Task A_port_inherits_the_tokens_of_the_application_unless_it_has_its_own_choice(bool isInServices)
     {
         await using ServerHost alone = TestBed.Single(new SumMachine());
@@ -106,6 +124,7 @@ public sealed class SecondPortTests
     [InlineData("application")]
     [InlineData("operator port")]
     [InlineData("property")]
+    [Vetted]
     public async Task Rules_for_paths_leave_gRPC_to_management_tokens(string source)
     {
         await using WebApplication app = BuildApplication(source is "property" ? new WithOwnRules() : new SumMachine());

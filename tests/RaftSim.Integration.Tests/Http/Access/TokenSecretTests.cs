@@ -44,6 +44,7 @@ public sealed class TokenSecretTests
     [InlineData("X-Nomad-Token", "\u00A0")]
     [InlineData("X-Nomad-Token", "\f")]
     [InlineData("Authorization", "Bearer \u00A0")]
+    [Vetted]
     public void A_header_of_white_space_is_an_unknown_token(string header, string value)
     {
         AccessOptions options = new()

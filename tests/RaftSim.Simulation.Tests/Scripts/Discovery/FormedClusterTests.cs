@@ -1,3 +1,7 @@
+using System.Buffers.Binary;
+using RaftSim.Server;
+using RaftSim.Wire;
+
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>Scripts that begin when three servers of a <see cref="DiscoveryCluster"/> have formed a cluster.</summary>
@@ -17,6 +21,15 @@ public abstract class FormedClusterTests
 
     /// <summary>The leader or a follower.</summary>
     private protected int Asked { get; private set; }
+
+    private protected static SavedPartReply WithManifest(SavedPartReply saved, Func<SnapshotManifest, SnapshotManifest> change)
+    {
+        int length = BinaryPrimitives.ReadInt32LittleEndian(saved.Content.Span);
+        byte[] manifest = SnapshotMap.Encode(change(SnapshotMap.Decode(saved.Content.Slice(sizeof(int), length))));
+        byte[] content = [.. new byte[sizeof(int)], .. manifest, .. saved.Content.Span[(sizeof(int) + length)..]];
+        BinaryPrimitives.WriteInt32LittleEndian(content, manifest.Length);
+        return saved with { Content = content };
+    }
 
     /// <summary>Creates the world, in which all servers are down.</summary>
     private protected void CreateWorld(ulong seed) => Cluster = new(seed);

@@ -33,6 +33,36 @@ public sealed class RestoreFollowerScriptTests : FormedClusterTests
 
     [Theory]
     [Seeds]
+    public void The_leader_commits_no_state_that_only_its_followers_accept(ulong seed)
+    {
+        Form(seed);
+        World.Network.Rewrite = static (_, sent) => sent.Message.Body is StatsReply { Restore: { } status } reply
+            ? sent with { Message = ServerMessage.Of(reply with { Restore = status with { VerifiedParts = 1, Error = null } }) }
+            : sent;
+        SavedPartReply saved = Cluster.Ask<SavedPartReply>(Leader, new SaveSnapshotRequest(Stale: false));
+        LogIndex restore = Cluster.Ask<CommandReply>(Leader, Begin).Index;
+        byte[] withExtraBytes = [.. saved.Content.Span, 0xff];
+        Cluster.ReplyTo(World.Request(Leader, new RestoreSnapshotRequest(new(RestoreVerb.Write, restore), withExtraBytes)), Soon);
+        ErrorReply rejection = Cluster.Ask<ErrorReply>(Leader, new RestoreSnapshotRequest(new(RestoreVerb.Verify, restore, 1)));
+
+        ErrorReply refusal = Cluster.Ask<ErrorReply>(Leader, new RestoreSnapshotRequest(new(RestoreVerb.Commit, restore, 1)));
+
+        Assert.Equal(rejection.Text, refusal.Text);
+    }
+
+    [Theory]
+    [Seeds]
+    public void A_state_of_a_newer_state_machine_is_refused(ulong seed)
+    {
+        Form(seed);
+
+        SimRequest commit = RequestCommit(static manifest => manifest with { UsedVersion = 99 });
+
+        DiscoveryCluster.RequireError(Cluster.ReplyTo(commit, Cluster.Interval), "99");
+    }
+
+    [Theory]
+    [Seeds]
     public void A_stalled_follower_only_delays_the_commit(ulong seed)
     {
         Form(seed);
@@ -77,10 +107,11 @@ public sealed class RestoreFollowerScriptTests : FormedClusterTests
     private void AlterStatus(Func<RestoreStatus, RestoreStatus> change) =>
         Cluster.AlterStats(Follower, reply => reply.Restore is { } status ? reply with { Restore = change(status) } : reply);
 
-    private SimRequest RequestCommit()
+    private SimRequest RequestCommit(Func<SnapshotManifest, SnapshotManifest>? change = null)
     {
         Cluster.Ask<CommandReply>(Leader, ScriptedCluster.Note("saved"));
         SavedPartReply saved = Cluster.Ask<SavedPartReply>(Leader, new SaveSnapshotRequest(Stale: false));
+        saved = change is null ? saved : WithManifest(saved, change);
         LogIndex restore = Cluster.Ask<CommandReply>(Leader, Begin).Index;
         Cluster.Ask<CommandReply>(Leader, new RestoreSnapshotRequest(new(RestoreVerb.Write, restore), saved.Content));
         Cluster.Ask<CommandReply>(Leader, new RestoreSnapshotRequest(new(RestoreVerb.Verify, restore, 1)));

@@ -1,5 +1,6 @@
-using System.Buffers.Binary;
 using System.Text;
+using RaftSim.Autopilot;
+using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Wire;
 
@@ -63,6 +64,58 @@ public sealed class RestoredTokenScriptTests : FormedClusterTests
         Restore(WithManifest(SaveAndChange(), static manifest => manifest with { Configuration = default }), "caller");
 
         RequireRecords(_asRevoked);
+        Assert.True(World.Node(Leader).State.HasRaisedIndexes);
+    }
+
+    // Two clusters may give their servers the same fixed ids.
+    [Theory]
+    [Seeds]
+    public void An_archive_without_an_id_is_foreign_if_its_members_have_other_disks(ulong seed)
+    {
+        Form(seed);
+        Configuration others =
+            new([.. World.Status(Leader).Configuration.Members.Select(static member => member with { Disk = new(1, 2) })]);
+        byte[] members = [.. WireCodec.Configurations.Encode(others).Span];
+
+        Restore(WithManifest(SaveAndChange(), manifest => manifest with { Cluster = default, Configuration = members }), "");
+
+        RequireRecords(_asSaved);
+        Assert.True(World.Node(Leader).State.HasRaisedIndexes);
+    }
+
+    [Theory]
+    [Seeds]
+    public void The_token_of_the_caller_survives_an_archive_without_tokens(ulong seed)
+    {
+        Form(seed);
+        Write(("bootstrap", "1"));
+        SavedPartReply saved = Save();
+        Write(("token/caller", "2"), ("token/intruder", "2"));
+
+        Restore(saved, "caller");
+
+        RequireRecords("bootstrap=1", "token/caller=2");
+    }
+
+    // After its restart, the leader knows the release of that member only from the log.
+    [Theory]
+    [Seeds]
+    public void A_member_that_is_down_brings_no_token_back(ulong seed)
+    {
+        Form(seed);
+        Cluster.Configure(AutopilotConfig.Default with { CleanupDeadServers = false });
+        SavedPartReply saved = SaveAndChange();
+        int down = Asked == 1 ? 2 : 1;
+        int[] running = [.. Members.Where(server => server != down)];
+        Array.ForEach(Members, server => World.Kill(server));
+        Array.ForEach(running, server => World.Restart(server));
+        World.RunFor(Soon);
+        Cluster.Await(() => !World.Status(Asked).Leader.IsNone, Cluster.FailureTimeout * 3, "no leader is elected");
+        World.RunFor(Cluster.FailureTimeout + Cluster.Interval);
+
+        Assert.Empty(Restore(saved, "caller")!.Revived);
+
+        AssertEach(running, server => Assert.Equal(_asRevoked, RecordsOf(server)));
     }
 
     [Theory]
@@ -126,15 +179,6 @@ public sealed class RestoredTokenScriptTests : FormedClusterTests
         Assert.Equal(!hasTokens, Cluster.IsConfigured(Joiner, Follower));
     }
 
-    private static SavedPartReply WithManifest(SavedPartReply saved, Func<SnapshotManifest, SnapshotManifest> change)
-    {
-        int length = BinaryPrimitives.ReadInt32LittleEndian(saved.Content.Span);
-        byte[] manifest = SnapshotMap.Encode(change(SnapshotMap.Decode(saved.Content.Slice(sizeof(int), length))));
-        byte[] content = [.. new byte[sizeof(int)], .. manifest, .. saved.Content.Span[(sizeof(int) + length)..]];
-        BinaryPrimitives.WriteInt32LittleEndian(content, manifest.Length);
-        return saved with { Content = content };
-    }
-
     private SavedPartReply Save() => Cluster.Ask<SavedPartReply>(Leader, new SaveSnapshotRequest(Stale: false));
 
     private SavedPartReply SaveAndChange()
@@ -163,10 +207,11 @@ public sealed class RestoredTokenScriptTests : FormedClusterTests
         return restored.TokenChanges;
     }
 
-    private void RequireRecords(params string[] expected) => AssertEach(Members, server => Assert.Equal(
-        expected,
-        World.Node(server).State.AclRecords.All
-            .Select(static record => $"{record.Name["acl/".Length..]}={Encoding.UTF8.GetString(record.Value.Span)}")));
+    private void RequireRecords(params string[] expected) =>
+        AssertEach(Members, server => Assert.Equal(expected, RecordsOf(server)));
+
+    private IEnumerable<string> RecordsOf(int server) => World.Node(server).State.AclRecords.All
+        .Select(static record => $"{record.Name["acl/".Length..]}={Encoding.UTF8.GetString(record.Value.Span)}");
 
     private void Downgrade(int server)
     {

@@ -76,6 +76,24 @@ public sealed class SafeToStopCommandTests
     }
 
     [Fact]
+    [Vetted]
+    public async Task A_hook_checks_all_named_servers_and_a_refusal_reaches_it()
+    {
+        FakeOperator server = new() { Servers = 3 };
+        AgentReply agent = (AgentReply)await server.RequestAsync(new GetAgentRequest());
+        server.Script = request => request is GetAgentRequest { StopCheck: { IsHook: true, Stopping.Count: 2 } }
+            ? agent with { StopVerdict = StopVerdict.NotYet("a reason") }
+            : null;
+        await using WebApplication port = await TestWeb.ServeAsync(server);
+        await using ApiServer api = await ApiServer.StartAsync(server);
+
+        string error = await RunAsync(port, 1, "-pre-stop s2 s3");
+
+        Assert.EndsWith("Not safe to stop s2, s3: a reason\n", error, StringComparison.Ordinal);
+        Assert.Equal(429, (await api.SendAsync("GET", "/v1/operator/safe-to-stop?server=s2,s3&reserve")).Status);
+    }
+
+    [Fact]
     public async Task A_futile_wait_ends_early()
     {
         await using LocalCluster cluster = await TestBed.StartAsync(1);

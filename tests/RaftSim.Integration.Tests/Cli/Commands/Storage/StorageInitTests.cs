@@ -1,8 +1,10 @@
+using System.Globalization;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Tests that <c>raftsim storage init</c> finds the server's directory, and says when it has created one.</summary>
+/// <summary>Tests that <c>raftsim storage init</c> finds the server's directory, and when its request counts.</summary>
 [Deterministic]
 public sealed class StorageInitTests : IDisposable
 {
@@ -22,6 +24,57 @@ public sealed class StorageInitTests : IDisposable
 
         Assert.Contains($"{Data} did not exist, and was created for the user ", first, StringComparison.Ordinal);
         Assert.DoesNotContain("created", second, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("intact")]
+    [InlineData("corrupt")]
+    [InlineData("DotNext's own")]
+    public async Task A_directory_with_a_log_gets_no_request(string log)
+    {
+        if (log is "DotNext's own")
+        {
+            EngineMarker.Claim(Data, Engines.DotNext);
+            Directory.CreateDirectory(Path.Combine(Data, Engines.DotNext));
+        }
+        else
+        {
+            StoredDirectory.Make(Data);
+        }
+
+        if (log is "corrupt")
+        {
+            StoredDirectory.Flip(Data, StoredDirectory.First, 30_000);
+        }
+
+        string before = StoredDirectory.Fingerprint(Data);
+
+        (string output, _) = await InProcess.EndAsync(0, _directory.Path, null, "storage", "init", "--data-dir", "s1");
+
+        Assert.Equal($"{Data} already belongs to a cluster. Nothing has changed.\n", output);
+        Assert.Equal(before, StoredDirectory.Fingerprint(Data));
+    }
+
+    // A copy of an old file keeps its name, and a clock that was wrong shows in both.
+    [Theory]
+    [InlineData(-59, -59, true)]
+    [InlineData(-61, 0, false)]
+    [InlineData(0, -61, false)]
+    [InlineData(61, 61, false)]
+    public void A_request_lasts_for_an_hour(int minutesInName, int minutesInDate, bool isPending)
+    {
+        using TempDirectory directory = new();
+        DateTime now = TimeProvider.System.GetUtcNow().UtcDateTime;
+        string time = now.AddMinutes(minutesInName).ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
+        string path = Path.Combine(directory.Path, $"init-{time}");
+        File.WriteAllBytes(path, []);
+        File.SetLastWriteTimeUtc(path, now.AddMinutes(minutesInDate));
+        File.WriteAllBytes(Path.Combine(directory.Path, "init-script.sh"), []);
+        InitFile request = new(directory.Path);
+
+        Assert.Equal(isPending, request.DescribeExpiredDate() is null);
+        Assert.Equal((isPending, isPending), (request.IsPending(), request.Withdraw()));
+        Assert.Equal(["init-script.sh"], Directory.GetFiles(directory.Path).Select(Path.GetFileName), StringComparer.Ordinal);
     }
 
     [Theory]
