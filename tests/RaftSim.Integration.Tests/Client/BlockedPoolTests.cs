@@ -5,6 +5,7 @@ namespace RaftSim.Integration.Tests.Client;
 
 /// <summary>Tests synchronous calls on the thread pool, in a process of their own: the test host has a fixed minimum.</summary>
 [TestGroup(TestGroup.Bursty)]
+[Slow]
 public sealed class BlockedPoolTests
 {
     /// <summary>The argument that makes this assembly run <see cref="BlockAsync"/>.</summary>

@@ -169,6 +169,7 @@ public sealed class ClientConnectionTests
     }
 
     [Fact]
+    [Slow]
     public async Task Callers_of_one_client_queue_for_a_lock_without_requests()
     {
         await using ScriptedServer server = await ScriptedServer.StartAsync(_ => ScriptedServer.Success);

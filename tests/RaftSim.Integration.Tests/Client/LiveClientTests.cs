@@ -15,6 +15,7 @@ namespace RaftSim.Integration.Tests.Client;
 /// started them.
 /// </summary>
 [TestGroup(TestGroup.Bursty)]
+[Slow]
 public sealed class LiveClientTests
 {
     // HTTP_ADDRESS=RAFT_ADDRESS=PROCESS_ID for each server.

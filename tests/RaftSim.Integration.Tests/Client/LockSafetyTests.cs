@@ -9,6 +9,7 @@ namespace RaftSim.Integration.Tests.Client;
 
 /// <summary>Checks the safety argument of <see cref="LockClaim"/> against a model of Nomad, in virtual time.</summary>
 [TestGroup(TestGroup.Bursty)]
+[Slow]
 public sealed class LockSafetyTests
 {
     private const int Clients = 5;

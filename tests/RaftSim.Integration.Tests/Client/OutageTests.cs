@@ -51,6 +51,7 @@ public sealed class OutageTests
     [Theory]
     [MemberData(nameof(Outages))]
     [MemberData(nameof(LaterOutages))]
+    [Slow]
     public async Task A_lock_waits_and_keeps_the_items(string failure)
     {
         await using ScriptedServer server = await ScriptedServer.StartAsync(

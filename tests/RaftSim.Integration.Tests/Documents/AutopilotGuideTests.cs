@@ -66,12 +66,14 @@ public sealed partial class AutopilotGuideTests : IDisposable
     }
 
     [Fact]
+    [Slow]
     public Task The_test_on_DotNext_passes() => (Task)RunTest(new(Page), "AutopilotTests", "A_dead_server_is_pruned")!;
 
     [Fact]
     public void The_simulated_test_passes() => RunSimulatedTest(new(Page));
 
     [Fact]
+    [Slow]
     public void The_simulated_test_fails_with_the_seed_and_the_reason_if_MinQuorum_stays()
     {
         PageCode wrong = new(Page, static code => code.Replace("MinQuorum = 2", "MinQuorum = 3", StringComparison.Ordinal));

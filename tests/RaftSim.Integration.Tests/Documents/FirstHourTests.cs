@@ -54,6 +54,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Slow]
     public async Task The_store_applies_a_retried_request_once_and_gives_the_reason_of_a_refusal()
     {
         await StartAloneAsync();
@@ -88,6 +89,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
 
     // Only in a process of its own has no other test scraped before.
     [Fact]
+    [Slow]
     public async Task The_first_scrape_has_the_earlier_writes()
     {
         await StartAloneAsync();
@@ -100,6 +102,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Slow]
     public async Task Servers_keep_their_addresses_when_a_disk_is_replaced()
     {
         new PageCode(Page).Write(0, Path.Combine(_directory.Path, "Page.dll"));
@@ -122,6 +125,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Slow]
     public async Task A_fourth_server_joins_and_gets_a_vote()
     {
         new PageCode(Page).Write(0, Path.Combine(_directory.Path, "Page.dll"));
@@ -139,6 +143,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Slow]
     public async Task The_background_service_writes_the_time()
     {
         const string Registration = "builder.Services.AddHostedService<Clock>();";
@@ -169,6 +174,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     public void The_fault_test_of_the_store_passes() => CheckFaultTest(new PageCode(Page));
 
     [Fact]
+    [Slow]
     public void The_fault_test_of_the_store_passes_on_DotNext()
     {
         const string Test = "new FaultTest<Store>(() => new Store())";
@@ -179,6 +185,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Slow]
     public void The_fault_test_finds_a_wrong_result()
     {
         PageCode wrong =
@@ -200,6 +207,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Slow]
     public async Task The_operator_api_gets_a_port_of_its_own()
     {
         const string Security = "docs/guides/SECURITY.md";
@@ -220,6 +228,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Slow]
     public async Task A_custom_disk_reads_the_log_of_a_stopped_server()
     {
         string folder = Path.Combine(_directory.Path, "s1");
@@ -241,6 +250,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     [InlineData("README.md", null)]
     [InlineData("examples/lock-service/LOCK_SERVICE.md", null)]
     [InlineData("docs/guides/SIMULATION.md", "`CrashEnumeration`")]
+    [Slow]
     public async Task The_examples_run(string page, string? end)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => new SumMachine());

@@ -23,6 +23,7 @@ public sealed class LockServiceTests
 
     // The campaign finds a service that renews a lease for a caller without its fencing token.
     [Fact]
+    [Slow]
     public void A_renewal_that_ignores_the_fencing_token_is_found()
     {
         PageCode code = new(Page, static text => text.Replace(

@@ -33,6 +33,7 @@ public sealed class SnippetTests
     [InlineData("StoreProperties", "The_store_has_no_other_keys")]
     [InlineData("ClientTests", "A_put_is_applied_once")]
     [InlineData("UpgradeTests", "The_new_store_can_be_deployed")]
+    [Slow]
     public void A_property_of_the_guide_holds(string type, string method)
     {
         Type tests = new PageCode("docs/guides/FAULT_TESTS.md").Load(type);

@@ -48,6 +48,7 @@ public sealed class BootstrapFailureTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Slow]
     public async Task A_cluster_that_has_grown_to_three_voters_survives_its_first_server(bool secondHasHeard)
     {
         NumberedNetwork network = new();

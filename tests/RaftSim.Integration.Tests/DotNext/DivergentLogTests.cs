@@ -34,6 +34,7 @@ public sealed class DivergentLogTests : IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task A_majority_serves_if_the_longer_log_is_the_older_one(string engine)
     {
         await using LocalCluster cluster = await StartAsync(engine);

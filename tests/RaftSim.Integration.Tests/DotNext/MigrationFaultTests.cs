@@ -57,6 +57,7 @@ public sealed class MigrationFaultTests : IAsyncLifetime, IDisposable
     [InlineData(SimDiskCrash.KeepAll)]
     [InlineData(SimDiskCrash.Each)]
     [InlineData(SimDiskCrash.Tear)]
+    [Slow]
     public void A_crash_at_any_operation_loses_nothing(SimDiskCrash? mode)
     {
         for (int point = 0; point < _operations; point++)
@@ -95,6 +96,7 @@ public sealed class MigrationFaultTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Slow]
     public void A_crash_at_any_operation_leaves_all_of_a_recovery_or_nothing()
     {
         bool isDone = false;

@@ -38,6 +38,7 @@ public sealed class SlowNetworkTests
     [InlineData(6, Limits.CommandBytesMax, false)]
     [InlineData(6, Limits.CommandBytesMax, true)]
     [InlineData(60, 100_000, false)]
+    [Slow]
     public async Task A_follower_catches_up_over_8_Mbit_per_second(int entries, int bytes, bool isReplica)
     {
         await using LocalCluster cluster = await StartAsync(options =>

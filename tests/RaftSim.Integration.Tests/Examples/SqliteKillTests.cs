@@ -10,6 +10,7 @@ namespace RaftSim.Integration.Tests.Examples;
 
 /// <summary>Tests the SQLite example in real processes that are killed.</summary>
 [TestGroup(TestGroup.Bursty)]
+[Slow]
 public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
 {
     private const int Servers = 3;

@@ -33,6 +33,7 @@ public sealed class SqliteStoreTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Slow]
     public void A_checkpoint_outside_of_the_transaction_is_found(bool commitsEveryCommand)
     {
         Violation? found = Enumerable.Range(1, 20).Select(seed => new SimScenario

@@ -5,6 +5,7 @@ namespace RaftSim.Integration.Tests.Faults;
 
 /// <summary>Tests a pause of all servers on real nodes.</summary>
 [TestGroup(TestGroup.Bursty)]
+[Slow]
 public sealed class ClusterPauseTests
 {
     [Theory]

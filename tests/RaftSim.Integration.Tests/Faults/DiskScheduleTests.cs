@@ -19,6 +19,7 @@ public sealed class DiskScheduleTests
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public Task No_schedule_of_disk_faults_loses_a_write(string engine)
     {
         FaultTest test = NewTest(engine);
@@ -42,6 +43,7 @@ public sealed class DiskScheduleTests
     [LongData(Engines.Builtin, SyncBug.AcknowledgeBeforeSync)]
     [LongData(Engines.DotNext, SyncBug.NoSync)]
     [InlineData(Engines.DotNext, SyncBug.AcknowledgeBeforeSync)]
+    [Slow]
     public async Task Power_losses_find_a_planted_bug(string engine, SyncBug bug)
     {
         FaultTest test = new() { Target = new("nodes with a bug", setup => new BuggyCluster(setup, engine, bug)) };
@@ -70,6 +72,7 @@ public sealed class DiskScheduleTests
     [InlineData(Engines.Builtin, FaultStepKind.SlowSync)]
     [InlineData(Engines.DotNext, FaultStepKind.FillDisk)]
     [InlineData(Engines.DotNext, FaultStepKind.SlowSync)]
+    [Slow]
     public Task A_full_or_hung_disk_acknowledges_nothing_until_it_is_healed(string engine, FaultStepKind kind)
     {
         FaultStep fault = kind == FaultStepKind.FillDisk ? FaultStep.FillDisk(0) : FaultStep.SlowSync(0, 60_000);
@@ -83,6 +86,7 @@ public sealed class DiskScheduleTests
     [InlineData(Engines.Builtin, FaultStepKind.SlowSync)]
     [InlineData(Engines.DotNext, FaultStepKind.FillDisk)]
     [InlineData(Engines.DotNext, FaultStepKind.SlowSync)]
+    [Slow]
     public Task A_leader_whose_disk_is_full_or_hangs_is_replaced(string engine, FaultStepKind kind)
     {
         FaultStep replace = new("Replace()", async run =>

@@ -15,6 +15,7 @@ namespace RaftSim.Integration.Tests.Faults;
 public abstract class GuaranteeTests(FaultTarget target)
 {
     [FaultProperty]
+    [Slow]
     public Property Dead_servers_are_pruned_but_never_below_MinQuorum_or_a_quorum() =>
         Prop.ForAll(Gen.Choose(0, 5).ToArbitrary(), minQuorum => new FaultTest
         {
@@ -36,6 +37,7 @@ public abstract class GuaranteeTests(FaultTarget target)
         }.ToProperty());
 
     [FaultProperty]
+    [Slow]
     public Property No_server_is_pruned_before_its_delay() => new FaultTest
     {
         Target = target,
@@ -61,6 +63,7 @@ public abstract class GuaranteeTests(FaultTarget target)
     }.RunAsync(new FaultSchedule(servers: 3, seed: 1, [FaultStep.Crash(0)]));
 
     [FaultProperty]
+    [Slow]
     public Property The_failure_tolerance_returns_while_all_machines_are_replaced() =>
         Prop.ForAll(MachineReplacement.Generator.ToArbitrary(), replacement => new FaultTest
         {
@@ -70,6 +73,7 @@ public abstract class GuaranteeTests(FaultTarget target)
 
     // The servers are named s0, s1 and so on. A cluster whose leadership keeps moving does not settle.
     [FaultProperty]
+    [Slow]
     public Property The_running_voter_with_the_highest_priority_leads() => new FaultTest
     {
         Target = target,
@@ -115,6 +119,7 @@ public abstract class GuaranteeTests(FaultTarget target)
     }.ToProperty();
 
     [FaultProperty]
+    [Slow]
     public Property All_servers_converge_on_one_configuration() => new FaultTest
     {
         Target = target,
@@ -175,6 +180,7 @@ public sealed class GuaranteeQuickSimulatorTests() : GuaranteeTests(FaultTarget.
 [Extended]
 [Schedules(quick: 20, full: 1_000)]
 [TestGroup(TestGroup.Bursty)]
+[Slow]
 public sealed class GuaranteeSimulatorTests() : GuaranteeTests(FaultTarget.Simulator);
 
 [Extended]

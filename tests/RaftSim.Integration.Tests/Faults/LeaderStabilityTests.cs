@@ -25,6 +25,7 @@ public sealed class LeaderStabilityTests
     [InlineData("simulator", 30, 500)]
     [InlineData(Engines.Builtin, 1, 30)]
     [InlineData(Engines.DotNext, 3, 90)]
+    [Slow]
     public Task Faults_that_leave_a_responsive_majority_cause_no_election(string target, int quick, int full)
     {
         Gen<int> follower = Gen.Choose(0, 3);
@@ -46,6 +47,7 @@ public sealed class LeaderStabilityTests
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public Task A_distant_follower_takes_over_the_quorum_and_survives_closed_connections(string engine) =>
         RunAsync(engine, 3, [MoveAway(1), FaultStep.Wait(1_500), CrashFirstFollower(), FaultStep.ResetConnections()]);
 
@@ -59,6 +61,7 @@ public sealed class LeaderStabilityTests
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public Task Steady_writes_on_slow_disks_all_succeed(string engine)
     {
         const int Writes = 30;

@@ -13,6 +13,7 @@ public sealed class MembershipScheduleTests
     private static readonly DotNextSetup _setup = new() { ChangesMembership = true };
 
     [Fact]
+    [Slow]
     public Task No_schedule_of_membership_changes_breaks_a_guarantee() =>
         _setup.ToTest(Changes(stepsMax: 8)).ToProperty().CheckAsync(Repeats.Of(quick: 8, full: 300));
 
@@ -21,6 +22,7 @@ public sealed class MembershipScheduleTests
     [LongData(MembershipChange.Leave)]
     [InlineData(MembershipChange.Remove)]
     [LongData(MembershipChange.Demote)]
+    [Slow]
     public Task A_change_survives_every_interruption(MembershipChange change) => Task.WhenAll(
         from servers in (int[])[2, 4]
         from interruption in Enum.GetValues<Interruption>()

@@ -5,6 +5,7 @@ namespace RaftSim.Integration.Tests.Faults;
 
 /// <summary>Tests schedules in which servers return with an outdated configuration.</summary>
 [TestGroup(TestGroup.Bursty)]
+[Slow]
 public sealed class ReturningServerTests
 {
     // s1 misses that s5 replaces s0, and that s3 and s4 leave. It hears of the new voters from s2, and then reaches only s0.

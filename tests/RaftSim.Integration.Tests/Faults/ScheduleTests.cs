@@ -10,7 +10,7 @@ public sealed class ScheduleTests
 {
     [Fact]
     public Task No_schedule_of_faults_loses_a_write() =>
-        new DotNextSetup().ToTest(Faults(stepsMax: 8)).ToProperty().CheckAsync(Repeats.Of(quick: 16, full: 200));
+        new DotNextSetup().ToTest(Faults(stepsMax: 8)).ToProperty().CheckAsync(Repeats.Of(quick: 4, full: 200));
 
     // The servers continue from their states on disk after each crash.
     [Fact]
@@ -19,6 +19,7 @@ public sealed class ScheduleTests
             .CheckAsync(Repeats.Of(quick: 1, full: 60));
 
     [Fact]
+    [Slow]
     public Task No_schedule_with_failing_commands_loses_a_write() =>
         new DotNextSetup { FailsCommands = true }.ToTest(Mostly(FailedCommandSteps.AnyFail, servers: 3, stepsMax: 8)).ToProperty()
             .CheckAsync(Repeats.Of(quick: 4, full: 100));

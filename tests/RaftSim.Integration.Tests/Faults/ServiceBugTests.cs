@@ -13,6 +13,7 @@ public sealed class ServiceBugTests
     [Theory]
     [InlineData(Engines.Builtin)]
     [InlineData(Engines.DotNext)]
+    [Slow]
     public Task The_correct_service_passes(string engine) =>
         StoreTest.Of(Bug.None, TargetOf(engine)).ToProperty().CheckAsync(Repeats.Of(quick: 2, full: 100));
 
@@ -36,6 +37,7 @@ public sealed class ServiceBugTests
     [Theory]
     [InlineData(Engines.Builtin)]
     [InlineData(Engines.DotNext)]
+    [Slow]
     public async Task The_model_finds_a_wrong_result_and_the_simulator_shrinks_it(string engine)
     {
         // Sequential commands have the same results on the simulator. After a race, real nodes would shrink for minutes.

@@ -6,6 +6,7 @@ namespace RaftSim.Integration.Tests.Faults;
 
 /// <summary>Tests that a failure on real nodes is reported without a long search for a smaller schedule.</summary>
 [TestGroup(TestGroup.CpuBound)]
+[Slow]
 public sealed class ShrinkingTimeTests
 {
     [Fact]

@@ -61,6 +61,7 @@ public sealed class CallLimitTests : IDisposable
     [Theory]
     [InlineData("Query")]
     [InlineData("Pipeline")]
+    [Slow]
     public async Task Unfinished_messages_are_bounded(string method)
     {
         await using GrpcPort port = await GrpcPort.StartAsync(_echo, options =>
@@ -99,6 +100,7 @@ public sealed class CallLimitTests : IDisposable
     }
 
     [Fact]
+    [Slow]
     public async Task Memory_is_returned()
     {
         await using GrpcPort port = await GrpcPort.StartAsync(_echo);

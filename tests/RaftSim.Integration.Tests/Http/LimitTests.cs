@@ -35,6 +35,7 @@ public sealed class LimitTests
         "Error parsing autopilot config: Request body did not arrive within 200ms")]
     [InlineData(Put + "Content-Length: 300\r\nConnection: close\r\n\r\n\"{299}", "413 Payload Too Large",
         "Error parsing autopilot config: Request body is larger than 200 bytes")]
+    [Slow]
     public async Task Oversized_or_slow_requests_are_refused(string request, string status, string body)
     {
         await using WebApplication app = await StartAsync(limits =>

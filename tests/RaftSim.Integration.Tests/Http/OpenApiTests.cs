@@ -65,6 +65,7 @@ public sealed class OpenApiTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Slow]
     public async Task Every_reply_of_a_cluster_is_as_described(bool hasZones)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(3, null, hub: new(), _ => new VariableStore(), options =>

@@ -59,6 +59,7 @@ public sealed class RouteFuzzTests
     [InlineData(false, null)]
     [InlineData(true, null)]
     [InlineData(true, Secret)]
+    [Slow]
     public async Task Every_route_survives_malformed_requests(bool needsTokens, string? token)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(

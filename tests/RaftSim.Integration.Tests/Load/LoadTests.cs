@@ -14,6 +14,7 @@ namespace RaftSim.Integration.Tests.Load;
 /// Tests three servers in a separate process under more load than they accept. It prints what the callers got.
 /// </summary>
 [TestGroup(TestGroup.Exclusive)]
+[Slow]
 public sealed class LoadTests(ITestOutputHelper output) : IDisposable
 {
     private const long MemoryMax = 512 << 20;

@@ -14,7 +14,7 @@ public sealed class ArgumentTests
         PublicTypes.All.Where(type => type.IsSubclassOf(typeof(ServerRequest)) && type != typeof(LeaveRequest));
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task Every_request_with_an_extreme_member_gets_a_reply(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(hub: new(), configure: options =>

@@ -18,6 +18,7 @@ public sealed class LifecycleTests
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public Task Any_calls_of_a_local_cluster_work_on_a_blocked_UI_thread(string engine) => TryAllOrdersAsync(length: 2, () =>
     {
         LocalCluster cluster = new(new() { Servers = 1, Configure = TestBed.Defaults(engine) });
@@ -28,6 +29,7 @@ public sealed class LifecycleTests
     [InlineData(Engines.Builtin, 1)]
     [InlineData(Engines.Builtin, 3)]
     [InlineData(Engines.DotNext, 3)]
+    [Slow]
     public async Task Servers_that_start_one_by_one_form_one_cluster(string engine, int servers)
     {
         await using LocalCluster cluster =

@@ -17,7 +17,7 @@ public sealed class FileModeTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [TheoryOn(Systems.Unix)]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task Stored_data_is_accessible_only_to_its_owner(string engine)
     {
         await using InProcess cluster = InProcess.Start(

@@ -28,6 +28,7 @@ public sealed class ChangedAuthorityTests : IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task A_stop_is_refused_until_the_remaining_voters_trust_each_other(string engine)
     {
         await using LocalCluster cluster = await StartAsync(3, engine);
@@ -66,6 +67,7 @@ public sealed class ChangedAuthorityTests : IDisposable
     // The renewed server trusts both CAs, so its own side of the TLS handshake succeeds.
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task A_rejection_by_the_accepting_side_refuses_a_stop_and_warns_a_hook(string engine)
     {
         await using LocalCluster cluster = await StartAsync(3, engine);

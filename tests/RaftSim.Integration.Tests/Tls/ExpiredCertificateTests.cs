@@ -17,6 +17,7 @@ public sealed class ExpiredCertificateTests : IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task No_stop_is_safe_until_the_certificates_are_renewed(string engine)
     {
         TlsOptions files = _authority.Issue(to: TimeSpan.FromDays(1));

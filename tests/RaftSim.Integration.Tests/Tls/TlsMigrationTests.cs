@@ -8,6 +8,7 @@ namespace RaftSim.Integration.Tests.Tls;
 
 /// <summary>Tests how a running cluster of processes gets TLS between its servers, one server at a time.</summary>
 [TestGroup(TestGroup.Bursty)]
+[Slow]
 public sealed class TlsMigrationTests
 {
     // Each server is restarted twice, first with certificates in the upgrade mode and then without that mode. At every

@@ -32,6 +32,7 @@ public sealed class DeadPeerTests
 
     // The message takes twice the timeout. Meanwhile the other connections are idle, and nobody reads the stream.
     [Fact]
+    [Slow]
     public async Task A_slow_link_and_idle_connections_outlast_the_timeouts()
     {
         ListeningLogger log = new();
@@ -90,6 +91,7 @@ public sealed class DeadPeerTests
     [Theory]
     [InlineData(Engines.Builtin)]
     [InlineData(Engines.DotNext)]
+    [Slow]
     public async Task A_cluster_on_WebSockets_recovers_when_all_its_connections_fall_silent(string engine)
     {
         await using WebHosts hosts = new(engine: engine);

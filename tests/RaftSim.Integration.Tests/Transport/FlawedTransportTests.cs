@@ -7,6 +7,7 @@ namespace RaftSim.Integration.Tests.Transport;
 
 /// <summary>Tests that the conformance suite finds each flaw, ends, and names the broken rule.</summary>
 [TestGroup(TestGroup.Bursty)]
+[Slow]
 public sealed class FlawedTransportTests
 {
     private static readonly Detection[] _detections =

@@ -19,14 +19,17 @@ public sealed class StarvedPoolTests
     private static readonly TcpTransportOptions _options = TcpHarness.Defaults with { SystemTime = TimeProvider.System };
 
     [Fact]
+    [Slow]
     public Task Lanes_connect_stay_open_and_detect_a_silent_peer() => PassesAsync("tcp");
 
     [Fact]
+    [Slow]
     public Task Lanes_with_TLS_connect_stay_open_and_detect_a_silent_peer() => PassesAsync("tls");
 
     [Theory]
     [InlineData("stream")]
     [InlineData("websocket")]
+    [Slow]
     public Task A_stream_outlasts_the_starvation(string scenario) => PassesAsync(scenario);
 
     [Fact]

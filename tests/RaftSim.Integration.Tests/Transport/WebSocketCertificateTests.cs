@@ -110,6 +110,7 @@ public sealed class WebSocketCertificateTests : IDisposable
     [Theory]
     [InlineData(Engines.Builtin)]
     [InlineData(Engines.DotNext)]
+    [Slow]
     public async Task The_CA_and_all_certificates_rotate_by_three_rolling_restarts(string engine)
     {
         await using WebHosts hosts = new(engine: engine, usesDisk: true);
@@ -124,6 +125,7 @@ public sealed class WebSocketCertificateTests : IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task No_stop_is_safe_while_open_connections_hide_an_untrusted_HTTPS_certificate(string engine)
     {
         using X509Certificate2 trusted = TestAuthority.Load(_authority.Issue());

@@ -40,6 +40,7 @@ public sealed class WebSocketHostTests
     [InlineData(Engines.Builtin, true)]
     [InlineData(Engines.DotNext, true)]
     [InlineData(Engines.Builtin, false)]
+    [Slow]
     public async Task A_request_in_flight_uses_Raft_while_its_host_stops(string engine, bool isDecorated)
     {
         await using WebHosts hosts = new(engine: engine);
@@ -82,6 +83,7 @@ public sealed class WebSocketHostTests
     [Theory]
     [InlineData(Engines.Builtin)]
     [InlineData(Engines.DotNext)]
+    [Slow]
     public async Task A_hosted_service_uses_Raft_while_it_starts_and_stops(string engine)
     {
         await using WebHosts hosts = new(engine: engine);
@@ -140,6 +142,7 @@ public sealed class WebSocketHostTests
     [InlineData("group")]
     [InlineData("group that a proxy adds")]
     [InlineData("prefix that a proxy strips")]
+    [Slow]
     public async Task Servers_find_each_other_under_a_prefix(string prefix)
     {
         await using WebHosts hosts = new(servers: 2);
@@ -171,6 +174,7 @@ public sealed class WebSocketHostTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Slow]
     public async Task Servers_connect_through_the_output_cache_and_despite_a_fallback_policy(bool isBeforeRouting)
     {
         await using WebHosts hosts = new();

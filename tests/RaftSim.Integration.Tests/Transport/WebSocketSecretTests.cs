@@ -48,6 +48,7 @@ public sealed class WebSocketSecretTests
     [Theory]
     [InlineData(Engines.Builtin)]
     [InlineData(Engines.DotNext)]
+    [Slow]
     public async Task A_server_starts_with_the_marker_file_of_earlier_releases(string engine)
     {
         await using WebHosts hosts = new(engine: engine, usesDisk: true);
@@ -197,6 +198,7 @@ public sealed class WebSocketSecretTests
     [Theory]
     [InlineData(Engines.Builtin)]
     [InlineData(Engines.DotNext)]
+    [Slow]
     public async Task The_secret_rotates_by_two_rolling_restarts(string engine)
     {
         await using WebHosts hosts = new(engine: engine, usesDisk: true);

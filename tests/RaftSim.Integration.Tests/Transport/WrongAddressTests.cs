@@ -10,6 +10,7 @@ public sealed class WrongAddressTests
 {
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task Over_WebSockets_a_stop_is_refused_until_the_address_is_right(string engine)
     {
         await using WebHosts hosts = new(engine: engine);

@@ -19,6 +19,7 @@ public sealed class SimulatedLockTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
+    [Extended]
     public void Locks_survive_all_faults()
     {
         SortedSet<string> reached = new(StringComparer.Ordinal);

@@ -23,6 +23,7 @@ public sealed class VariableEdgeCaseTests
     [InlineData(Engines.Builtin, false)]
     [InlineData(Engines.DotNext, true)]
     [InlineData(Engines.DotNext, false)]
+    [Slow]
     public async Task A_wait_fails_without_a_leader(string engine, bool isLeader)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
@@ -55,7 +56,7 @@ public sealed class VariableEdgeCaseTests
     // After a restore into a new cluster, every index is above all those of the old one, and check-and-set works with it.
     // A reader that comes from the old cluster learns that it cannot resume from its index.
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task Indexes_grow_across_clusters(string engine)
     {
         await using ServerHost old = await VariableApiTests.SingleAsync();

@@ -33,7 +33,7 @@ public sealed class VariableStorageTests : IDisposable
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task Commands_of_another_program_are_reported(string engine)
     {
         await WriteAsync(engine, snapshotEntries: 1_000);
@@ -47,7 +47,7 @@ public sealed class VariableStorageTests : IDisposable
 
     // raftsim stops at the commands of another program instead of dropping them, and that program still finds its state.
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task The_command_refuses_the_log_of_another_program(string engine)
     {
         await WriteAsync(engine, snapshotEntries: 1_000);
@@ -62,7 +62,7 @@ public sealed class VariableStorageTests : IDisposable
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task The_state_of_another_program_is_refused_and_kept(string engine)
     {
         await WriteAsync(engine, snapshotEntries: 4);

@@ -13,6 +13,7 @@ public sealed class MembershipModelTests(ITestOutputHelper output)
     [LongData(2, 3, 0, 1)]
     [LongData(2, 4, 0, 3)]
     [Extended]
+    [Slow]
     public void No_state_violates_an_invariant(int terms, int changes, int commands, int membersMin)
     {
         ModelSearch search = ModelSearch.Run(new(terms, changes, commands) { MembersMin = membersMin });
@@ -29,6 +30,7 @@ public sealed class MembershipModelTests(ITestOutputHelper output)
     [LongData(nameof(MembershipRules.UniqueNames), 1, 3, 2)]
     [LongData(nameof(MembershipRules.UniqueNames), 2, 2, 2)]
     [Extended]
+    [Slow]
     public void No_state_with_a_reused_address_violates_an_invariant(string omitted, int terms, int changes, int configurations)
     {
         ModelSearch search = ModelSearch.Run(new(terms, changes, Commands: 0)
@@ -76,6 +78,7 @@ public sealed class MembershipModelTests(ITestOutputHelper output)
     [Extended]
     [InlineData(nameof(MembershipRules.ConfigurationsProveCommits))]
     [InlineData(nameof(MembershipRules.RelayLists))]
+    [Slow]
     public void Each_rule_for_elections_is_needed(string rule)
     {
         ModelSearch search = ModelSearch.Run(new(Terms: 1, Changes: 2, Commands: 1)

@@ -14,6 +14,7 @@ public sealed class RecordingTests
     [InlineData("nomad", 200)]
     [InlineData("builtin", 40)]
     [Extended]
+    [Slow]
     public void Reports_agree_with_real_clusters(string kind, int seeds)
     {
         string? fresh = Environment.GetEnvironmentVariable("RECORDINGS");
@@ -40,6 +41,7 @@ public sealed class RecordingTests
     // These runs of Nomad end within 2 s of a promotion, where chance decides the outcome. So that is compared at 340 s.
     [Fact]
     [Extended]
+    [Slow]
     public void A_recording_that_ends_during_a_change_agrees()
     {
         string whole = Golden.Read($"{Stored}/unsettled/silent-join-runbook.txt");

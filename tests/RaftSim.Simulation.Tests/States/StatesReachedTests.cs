@@ -36,6 +36,7 @@ public sealed class StatesReachedTests
     // A few worlds reach most of the catalogue, which shows that the world reports to the detector.
     [Fact]
     [Extended]
+    [Slow]
     public void A_few_worlds_reach_the_common_states()
     {
         StatesReached reached = default;

@@ -17,6 +17,7 @@ public sealed class FaultCountTests(ITestOutputHelper output)
     [Theory]
     [MemberData(nameof(Kinds))]
     [Extended]
+    [Slow]
     public void A_counted_fault_has_changed_the_run(FaultKind kind)
     {
         int fired = 0;

@@ -31,6 +31,7 @@ public sealed class ServiceBugTests
     [InlineData(nameof(Bug.RetryAfterTimeout), ".DelayResponse(")]
     [InlineData(nameof(Bug.RetryAfterCheck), Illegal)]
     [InlineData(nameof(Bug.UnknownAsFailure), "reported as not applied")]
+    [Slow]
     public async Task A_bug_is_found_shrunk_and_replayed(string name, string cause)
     {
         Bug bug = Enum.Parse<Bug>(name);
@@ -51,6 +52,7 @@ public sealed class ServiceBugTests
     [LongData(nameof(Bug.RetryAfterTimeout))]
     [LongData(nameof(Bug.RetryAfterCheck))]
     [LongData(nameof(Bug.UnknownAsFailure))]
+    [Slow]
     public void A_bug_of_the_client_is_found_without_a_model(string bug)
     {
         FaultTest<Store> test = StoreTest.WithDefaultModel(Enum.Parse<Bug>(bug), FaultTarget.Simulator);

@@ -169,14 +169,8 @@ def main(mode, engine, folder, raftsim, new, old):
     with Hosts(engine, folder, engine, new) as hosts:
         hosts.initialize_with(raftsim)
         hosts.form()
-        if mode == "short":
-            with hosts.step("a reload, and a follower vanishes", may_fail_writes=True):
-                server = hosts.follower
-                hosts.vanish(server)
-                hosts.return_elsewhere(server)
-        else:
-            for play in (reloads, short_read_timeout, vanishing, secret_rotation, ca_rotation, rolling_restart):
-                play(hosts)
+        for play in (reloads, short_read_timeout, vanishing, secret_rotation, ca_rotation, rolling_restart):
+            play(hosts)
 
 
 if __name__ == "__main__":

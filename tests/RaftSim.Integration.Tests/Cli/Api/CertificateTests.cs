@@ -48,6 +48,7 @@ public sealed class CertificateTests : IDisposable
     [TheoryOn(Systems.Linux)]
     [InlineData("NOMAD_CACERT=server.pem SSL_CERT_FILE=pipe")]
     [InlineData("NOMAD_CACERT= SSL_CERT_FILE=server.pem")]
+    [Slow]
     public async Task The_authorities_of_the_system_are_read_only_without_a_CA(string variables)
     {
         using X509Certificate2 server = Certify("server");
@@ -67,6 +68,7 @@ public sealed class CertificateTests : IDisposable
     }
 
     [FactOn(Systems.Linux)]
+    [Slow]
     public async Task A_command_under_a_lock_keeps_the_authorities_of_the_system()
     {
         Certify("ca").Dispose();

@@ -12,6 +12,7 @@ namespace RaftSim.Integration.Tests.Cli;
 /// hashicorp/consul#5356.
 /// </summary>
 [TestGroup(TestGroup.CpuBound)]
+[Slow]
 public sealed class HeapLimitTests : IDisposable
 {
     // A value takes two bytes for each character, so these fill more than half of the heap.

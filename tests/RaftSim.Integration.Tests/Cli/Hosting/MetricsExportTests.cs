@@ -53,6 +53,7 @@ public sealed class MetricsExportTests : IDisposable
     [InlineData("http/protobuf", false)]
     [InlineData("grpc", true)]
     [InlineData("http/protobuf", true)]
+    [Slow]
     public async Task A_failing_export_warns_once(string protocol, bool isClosed)
     {
         await using Collector otherProtocol = await Collector.StartAsync(isGrpc: protocol is not "grpc");

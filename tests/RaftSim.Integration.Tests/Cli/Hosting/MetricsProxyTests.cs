@@ -6,6 +6,7 @@ namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests the export of metrics with a proxy. It needs a process, because .NET's default proxy is global.</summary>
 [TestGroup(TestGroup.Bursty)]
+[Slow]
 public sealed class MetricsProxyTests : IDisposable
 {
     private readonly TempDirectory _directory = new();

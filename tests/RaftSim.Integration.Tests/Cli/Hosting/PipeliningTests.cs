@@ -8,6 +8,7 @@ namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests clients whose next request has always arrived already.</summary>
 [TestGroup(TestGroup.CpuBound)]
+[Slow]
 public sealed class PipeliningTests
 {
     private static readonly byte[] _requests =

@@ -58,6 +58,7 @@ public sealed class HangUpTests : IDisposable
     }
 
     [FactOn(Systems.Unix)]
+    [Slow]
     public async Task SIGHUP_arrives_after_nohup()
     {
         await using ChildServer server =
@@ -70,6 +71,7 @@ public sealed class HangUpTests : IDisposable
     }
 
     [FactOn(Systems.Unix)]
+    [Slow]
     public async Task A_cluster_stops_with_its_terminal()
     {
         // script makes the terminal. The shell in it acts like an interactive one, and reports the end through a named pipe.
@@ -99,6 +101,7 @@ public sealed class HangUpTests : IDisposable
     }
 
     [FactOn(Systems.Linux)]
+    [Slow]
     public async Task The_keyboard_is_no_longer_read_after_an_ignored_hang_up()
     {
         await File.WriteAllTextAsync(_authority.PathOf("session"), $"""

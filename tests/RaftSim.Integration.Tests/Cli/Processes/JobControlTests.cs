@@ -44,6 +44,7 @@ public sealed class JobControlTests : IDisposable
     }
 
     [FactOn(Systems.Linux)]
+    [Slow]
     public async Task A_suspended_server_continues_in_the_background()
     {
         await using ChildServer shell = await StartShellAsync();
@@ -58,6 +59,7 @@ public sealed class JobControlTests : IDisposable
     }
 
     [FactOn(Systems.Linux)]
+    [Slow]
     public async Task A_cluster_ignores_arrow_keys_and_restores_the_mode_of_the_terminal()
     {
         await using ChildServer shell = await StartShellAsync();

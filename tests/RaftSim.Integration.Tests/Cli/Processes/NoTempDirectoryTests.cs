@@ -7,6 +7,7 @@ namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests processes that cannot create a file in the system's directory for temporary files.</summary>
 [TestGroup(TestGroup.Bursty)]
+[Slow]
 public sealed class NoTempDirectoryTests : IDisposable
 {
     private static readonly string _variable = OperatingSystem.IsWindows() ? "TMP" : "TMPDIR";

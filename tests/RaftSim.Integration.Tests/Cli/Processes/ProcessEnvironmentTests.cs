@@ -6,6 +6,7 @@ namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests the program with outputs that fail, with stray signals, and without a current directory.</summary>
 [TestGroup(TestGroup.Bursty)]
+[Slow]
 public sealed class ProcessEnvironmentTests : IDisposable
 {
     private readonly TempDirectory _directory = new();

@@ -7,6 +7,7 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>Tests that a process which lacks a permission or a resource names the cause and the way out.</summary>
 [TestGroup(TestGroup.Bursty)]
 [SupportedOSPlatform("linux")]
+[Slow]
 public sealed class RestrictedProcessTests : IDisposable
 {
     private const string Server = "server --name s1 --http 127.0.0.1:0 --rpc 127.0.0.1:0";

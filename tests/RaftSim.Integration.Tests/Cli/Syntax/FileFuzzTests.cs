@@ -53,6 +53,7 @@ public sealed class FileFuzzTests
     }
 
     [Fact]
+    [Extended]
     public void Any_results_are_merged_or_refused()
     {
         using TempDirectory directory = new();

@@ -36,6 +36,7 @@ public sealed class InputLimitTests : IDisposable
     [InlineData("what-if big", "a line of a log\n", 16, "big: line 1, column 1")]
     [InlineData("simulate --scenario big", "a line of a log\n", 16, "big: line 1, column 1")]
     [InlineData("what-if big", "only request 1\n", 15, "out of memory at the heap limit of 128 MiB")]
+    [Slow]
     public async Task A_small_heap_gets_one_line(string command, string unit, int mebibytes, string cause)
     {
         string text = string.Concat(Enumerable.Repeat(unit, (mebibytes << 20) / unit.Length));

@@ -6,6 +6,7 @@ namespace RaftSim.Integration.Tests.Faults;
 
 /// <summary>Tests the stop check in a closed loop: whatever it calls safe is stopped, and writes must continue.</summary>
 [TestGroup(TestGroup.Bursty)]
+[Slow]
 public sealed class SafeToStopPropertyTests
 {
     private int _stops;

@@ -26,12 +26,14 @@ public sealed class StopVerdictTests
     [InlineData(Engines.Builtin, LastingFaultKind.HungStateMachine)]
     [InlineData(Engines.DotNext, LastingFaultKind.CutLink)]
     [InlineData(Engines.DotNext, LastingFaultKind.HungStateMachine)]
+    [Slow]
     public Task The_leader_may_not_stop_while_its_followers_could_not_replace_it(string engine, LastingFaultKind kind) =>
         RunAsync(engine, new(3, [new(kind, 1, 2), new(kind, 2, 1)], []), run =>
             AwaitVerdictAsync(run, new(Asked: 0, 0), StopVerdictKind.NotYet));
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public Task A_voter_whose_disk_hangs_in_an_idle_cluster_is_unavailable_and_unhealthy(string engine) =>
         RunAsync(engine, new(3, [new(LastingFaultKind.HungDisk, 1)], []) { IsIdle = true }, async run =>
         {

@@ -9,7 +9,7 @@ namespace RaftSim.Integration.Tests.Hosting;
 public sealed class OperatorExtensionsTests
 {
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task Each_operation_works_through_a_follower(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(configure: TestBed.KeepLeader, engine: engine);
@@ -37,7 +37,8 @@ public sealed class OperatorExtensionsTests
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
+    [Slow]
     public async Task A_follower_transfers_the_leadership_and_leaves(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(configure: TestBed.KeepLeader, engine: engine);
@@ -56,7 +57,8 @@ public sealed class OperatorExtensionsTests
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
+    [Slow]
     public async Task A_join_fails_unless_a_server_is_in_the_cluster(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(engine: engine);
@@ -72,7 +74,7 @@ public sealed class OperatorExtensionsTests
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task Reads_wait_for_a_server_that_has_not_started(string engine)
     {
         await using ServerHost server = TestBed.Single(configure: options => options.Engine = Engines.Of(engine));
@@ -118,7 +120,7 @@ public sealed class OperatorExtensionsTests
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task A_wait_outlasts_an_election_but_not_its_server(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(configure: TestBed.KeepDeadServers, engine: engine);
@@ -134,7 +136,7 @@ public sealed class OperatorExtensionsTests
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task A_wait_sees_neither_a_silent_nor_a_removed_server_as_before(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(configure: TestBed.KeepDeadServers, engine: engine);

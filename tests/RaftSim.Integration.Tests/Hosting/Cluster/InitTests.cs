@@ -78,6 +78,7 @@ public sealed class InitTests
 
     [Theory]
     [MemberData(nameof(Recipes))]
+    [Slow]
     public async Task A_server_that_is_initialized_after_a_lost_disk_rejoins(string engine, string peers, string join)
     {
         await using Machines servers = new(engine, Names(peers), Names(join));

@@ -106,6 +106,7 @@ public sealed class NamedAddressTests
     [InlineData(Engines.Builtin, "312", false)]
     [InlineData(Engines.DotNext, "231", true)]
     [InlineData(Engines.DotNext, "321", false)]
+    [Slow]
     public async Task Servers_find_each_other_when_swapped_records_are_corrected(string engine, string stale, bool isRestart)
     {
         ListeningLogger log = new();

@@ -44,6 +44,7 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task A_cluster_that_has_moved_can_replace_a_server_and_move_again(string engine)
     {
         const int Writes = SnapshotEntries * 2;

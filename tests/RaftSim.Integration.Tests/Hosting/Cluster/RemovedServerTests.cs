@@ -39,6 +39,7 @@ public sealed class RemovedServerTests
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task A_join_does_not_undo_the_next_removal_but_an_empty_directory_does(string engine)
     {
         await using Machines servers = new(engine, Three, Three);
@@ -89,6 +90,7 @@ public sealed class RemovedServerTests
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task A_server_with_a_fixed_id_returns_with_its_volume_after_a_start_without_it(string engine)
     {
         await using Machines servers = new(engine, Three, Three) { HasFixedIds = true };
@@ -111,6 +113,7 @@ public sealed class RemovedServerTests
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task A_server_that_a_recovery_has_removed_keeps_its_writes(string engine)
     {
         await using Machines servers = new(engine, Three, Three);

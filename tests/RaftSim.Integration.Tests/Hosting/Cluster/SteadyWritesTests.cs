@@ -6,6 +6,7 @@ namespace RaftSim.Integration.Tests.Hosting;
 
 /// <summary>Tests health under writes. DotNext's slow responses count as ill health, so the class is exclusive.</summary>
 [TestGroup(TestGroup.Exclusive)]
+[Slow]
 public sealed class SteadyWritesTests
 {
     // While callers write all the time, a healthy cluster stays so for as long as it keeps its leader.

@@ -40,6 +40,7 @@ public sealed class DataRemediesTests : IAsyncLifetime, IDisposable
     // Windows neither deletes nor renames the directory of an open lock file.
     [TheoryOn(Systems.Unix)]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task Files_that_are_moved_back_have_the_writes_that_no_other_server_has(string engine)
     {
         ServerHost[] servers = await FormWithLaggingThirdAsync(engine);
@@ -85,6 +86,7 @@ public sealed class DataRemediesTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task A_state_that_is_put_back_has_the_writes_that_no_other_server_has(string engine)
     {
         await FormWithLaggingThirdAsync(engine, isOnDisk: true);
@@ -107,6 +109,7 @@ public sealed class DataRemediesTests : IAsyncLifetime, IDisposable
     [LongData(Engines.Builtin, "corrupt")]
     [LongData(Engines.DotNext, "foreign")]
     [LongData(Engines.DotNext, "corrupt")]
+    [Slow]
     public async Task A_server_whose_state_is_lost_gets_the_writes_of_a_stopped_voter(string engine, string fault)
     {
         await FormWithLaggingThirdAsync(engine, isOnDisk: true);
@@ -124,6 +127,7 @@ public sealed class DataRemediesTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task If_no_server_is_intact_a_new_cluster_gets_the_writes_of_a_backup(string engine)
     {
         await RunSnapshotCommandAsync("save", (await FormWithLaggingThirdAsync(engine, isOnDisk: true))[0]);
@@ -144,6 +148,7 @@ public sealed class DataRemediesTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task A_server_that_has_applied_a_skipped_command_replays_its_log_with_the_setting(string engine)
     {
         (ServerHost[] others, string error) = await SkipWithoutFirstAsync(engine, hasSnapshot: false);
@@ -155,6 +160,7 @@ public sealed class DataRemediesTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task A_server_whose_snapshot_has_a_skipped_command_stops_again_and_rejoins(string engine)
     {
         (ServerHost[] others, string error) = await SkipWithoutFirstAsync(engine, hasSnapshot: true);

@@ -406,6 +406,7 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     [InlineData("release-0.14.0-dotnext", Engines.DotNext)]
     [InlineData("format-2-dotnext", Engines.DotNext)]
     [InlineData("one-log-dotnext", Engines.DotNext)]
+    [Slow]
     public async Task One_server_of_an_earlier_release_is_inspected_and_recovered(string name, string engine)
     {
         await Archives.ExtractStoredAsync(name + ".tar.gz", _directory.Path);

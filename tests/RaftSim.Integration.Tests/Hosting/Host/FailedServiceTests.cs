@@ -7,6 +7,7 @@ namespace RaftSim.Integration.Tests.Hosting;
 
 /// <summary>Tests the exit code of a program that has a background service beside its server.</summary>
 [TestGroup(TestGroup.Bursty)]
+[Slow]
 public sealed class FailedServiceTests
 {
     /// <summary>The argument of <see cref="HostingProgram"/> that calls <see cref="RunAsync"/>.</summary>

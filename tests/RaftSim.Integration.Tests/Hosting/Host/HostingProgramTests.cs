@@ -27,6 +27,7 @@ public sealed class HostingProgramTests : IDisposable
     [Theory]
     [InlineData("s1", "log-0000000000000001.seg, offset 0: this is not the header of a log segment")]
     [InlineData("", "Name \"\": must")]
+    [Slow]
     public async Task Failed_start_ends_the_program_with_one_line_and_exit_code_1(string name, string reason)
     {
         string data = Directory.CreateDirectory(Path.Combine(_directory.Path, "data")).FullName;
@@ -52,6 +53,7 @@ public sealed class HostingProgramTests : IDisposable
     [InlineData(HostingProgram.OwnExitCode, HostingProgram.Decline)]
     [InlineData(HostingProgram.OwnExitCode, HostingProgram.Decline, HostingProgram.Section)]
     [InlineData(1, HostingProgram.Section)]
+    [Slow]
     public async Task Program_can_decline_the_handler_for_uncaught_failures(int exitCode, params string[] arguments)
     {
         await using ChildServer program = Start("", arguments);
@@ -62,6 +64,7 @@ public sealed class HostingProgramTests : IDisposable
     }
 
     [Fact]
+    [Slow]
     public async Task A_full_heap_on_a_thread_of_the_server_ends_the_program_with_one_line()
     {
         await using ChildServer program = ChildServer.Start(

@@ -11,6 +11,7 @@ namespace RaftSim.Integration.Tests.Hosting;
 
 /// <summary>Tests what servers report while no work item runs, in a process of their own.</summary>
 [TestGroup(TestGroup.Bursty)]
+[Slow]
 public sealed class StarvationReportTests
 {
     /// <summary>The argument that makes this assembly run <see cref="RunClustersAsync"/>.</summary>

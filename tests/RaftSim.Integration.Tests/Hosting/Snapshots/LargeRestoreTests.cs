@@ -15,6 +15,7 @@ public sealed class LargeRestoreTests
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task A_state_of_many_parts_is_saved_and_restored(string engine)
     {
         using TempDirectory directory = new();

@@ -80,6 +80,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     [InlineData(Engines.Builtin, false)]
     [InlineData(Engines.Builtin, true)]
     [InlineData(Engines.DotNext, false)]
+    [Slow]
     public async Task A_snapshot_is_taken_when_a_follower_needs_one(string engine, bool isInMemory)
     {
         await StartAsync(engine, servers: 3);
@@ -105,6 +106,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     // A leader keeps the log after a snapshot while a follower loads it, so that it needs to take no second one.
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task A_slow_follower_needs_only_one_snapshot(string engine)
     {
         await StartAsync(engine, servers: 3);

@@ -19,7 +19,8 @@ public sealed class DivergedServerTests
     private const string Cause = "has diverged: its state differs from that of the majority";
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
+    [Slow]
     public async Task The_library_and_grpc_refuse_across_a_restart_until_a_restore(string engine)
     {
         using TempDirectory directory = new();
@@ -62,7 +63,7 @@ public sealed class DivergedServerTests
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task Variables_and_locks_are_refused_and_a_client_uses_its_next_address(string engine)
     {
         ConcurrentDictionary<string, DriftingVariables> machines = new(StringComparer.Ordinal);

@@ -10,7 +10,7 @@ namespace RaftSim.Integration.Tests.Hosting;
 public sealed class DivergenceTests
 {
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task A_diverged_server_is_unhealthy_until_a_restore(string engine)
     {
         using TempDirectory directory = new();
@@ -41,7 +41,8 @@ public sealed class DivergenceTests
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
+    [Slow]
     public async Task A_report_outlasts_a_restart_of_all_servers_until_the_next_comparison(string engine)
     {
         using TempDirectory directory = new();

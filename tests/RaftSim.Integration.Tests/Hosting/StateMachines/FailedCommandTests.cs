@@ -59,6 +59,7 @@ public sealed partial class FailedCommandTests
     // The leader and one follower are no majority of four, so that follower stops with a command that it has not reached.
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task After_a_graceful_stop_a_server_agrees_to_skip_a_command_in_its_log(string engine)
     {
         using TempDirectory directory = new();

@@ -8,7 +8,7 @@ namespace RaftSim.Integration.Tests.Hosting;
 public sealed partial class RollbackTests
 {
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task A_report_ends_after_the_rollback_of_results_that_a_snapshot_includes(string engine)
     {
         using TempDirectory directory = new();

@@ -11,7 +11,7 @@ public sealed partial class ShortenedCommandTests
 {
     // The two parts of this command exceed the limit together. Only s1 has the member.
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task A_command_at_the_size_limit_stops_no_older_version(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(

@@ -11,6 +11,7 @@ public sealed class FollowerAccessTests
     // A policy of 960 KB is stored, a larger one is refused in one line, and the servers go on, whichever is asked.
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task A_large_policy_is_stored_or_refused(string engine)
     {
         await using LocalCluster cluster = await StartAsync(engine);
@@ -30,6 +31,7 @@ public sealed class FollowerAccessTests
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task A_server_that_is_cut_off_knows_its_tokens(string engine)
     {
         await using LocalCluster cluster = await StartAsync(engine);

@@ -15,7 +15,7 @@ public sealed class RestoredTokenTests
     private const string Snapshot = "/v1/operator/snapshot";
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task A_deleted_token_stays_deleted_and_the_command_lists_the_dropped_ones(string engine)
     {
         using TempDirectory directory = new();

@@ -53,6 +53,7 @@ public sealed class MiddlewareTests
 
     [Theory]
     [MemberData(nameof(Rows))]
+    [Slow]
     public async Task The_API_is_closed_to_strangers_and_fresh_for_operators(
         string middleware, Position position, Protection protection)
     {

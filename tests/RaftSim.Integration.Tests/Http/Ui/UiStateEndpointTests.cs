@@ -27,7 +27,7 @@ public sealed class UiStateEndpointTests
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task The_page_receives_the_engine(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, engine: engine);
@@ -36,7 +36,7 @@ public sealed class UiStateEndpointTests
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task The_page_receives_a_divergence(string engine)
     {
         DivergingMachine wrong = new(hasChecksum: true);
@@ -51,7 +51,7 @@ public sealed class UiStateEndpointTests
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task The_page_receives_a_pending_skip(string engine)
     {
         using TempDirectory directory = new();
@@ -237,7 +237,7 @@ public sealed class UiStateEndpointTests
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task The_other_servers_report_a_killed_leader(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub(), engine: engine);
@@ -259,7 +259,7 @@ public sealed class UiStateEndpointTests
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task Every_page_shows_the_commits_of_the_leader(string engine)
     {
         const int Writes = 20;

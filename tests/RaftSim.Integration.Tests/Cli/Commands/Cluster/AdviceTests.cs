@@ -9,6 +9,7 @@ namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Follows the advice that <c>cluster</c> and <c>server</c> print.</summary>
 [TestGroup(TestGroup.Bursty)]
+[Slow]
 public sealed partial class AdviceTests : IDisposable
 {
     private static readonly string[] _cluster = ["cluster", "--servers", "1", .. ClusterCommandTests.Timings];

@@ -217,6 +217,7 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
     [InlineData("no vote", "s3 does not vote again")]
     [InlineData("removed", "s3 is not in the Raft configuration")]
     [InlineData("Ctrl+C", "interrupted")]
+    [Slow]
     public async Task The_run_stops_at_a_server_that_is_not_back(string fault, string reason)
     {
         _cluster.Restarted = server => Break(server, server.Name is "s3" ? fault : "");

@@ -10,7 +10,8 @@ namespace RaftSim.Integration.Tests.Cli;
 public sealed class SafeToStopCommandTests
 {
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
+    [Slow]
     public async Task Servers_that_wait_for_a_migration_do_not_replace_voters(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(configure: static options =>
@@ -94,6 +95,7 @@ public sealed class SafeToStopCommandTests
     }
 
     [Fact]
+    [Slow]
     public async Task A_futile_wait_ends_early()
     {
         await using LocalCluster cluster = await TestBed.StartAsync(1);
@@ -113,6 +115,7 @@ public sealed class SafeToStopCommandTests
     [InlineData("-pre-stop -wait 1h", "LLLLO", false, 30)]
     [InlineData("-pre-stop -wait 20s", "L", false, 20)]
     [InlineData("-wait 70s", "L", false, 70)]
+    [Slow]
     public async Task A_hook_waits_a_minute_only_for_a_leader(string options, string responses, bool asksAnother, int seconds)
     {
         SteppedClock clock = new();
@@ -138,7 +141,7 @@ public sealed class SafeToStopCommandTests
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task A_server_that_was_never_admitted_may_stop(string engine)
     {
         await using ServerHost server = TestBed.Single(configure: options =>

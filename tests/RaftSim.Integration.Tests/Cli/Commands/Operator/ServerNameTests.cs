@@ -109,6 +109,7 @@ public sealed class ServerNameTests : IAsyncLifetime
     [InlineData("s2.global")]
     [InlineData(Second)]
     [InlineData("127.0.0.1:4657")]
+    [Slow]
     public async Task What_if_finds_a_server_of_a_running_cluster(string server)
     {
         (string text, _) = await InProcess.EndAsync(

@@ -5,6 +5,7 @@ namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests a server that others reach at another address than its own, as behind a proxy or NAT.</summary>
 [TestGroup(TestGroup.Bursty)]
+[Slow]
 public sealed class AdvertiseTests
 {
     [Theory]

@@ -15,6 +15,7 @@ public sealed class JoinProcessTests : IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task Servers_join_and_leave_while_the_others_run(string engine)
     {
         ServerHost.InitCluster(Path.Combine(_directory.Path, "s1"));

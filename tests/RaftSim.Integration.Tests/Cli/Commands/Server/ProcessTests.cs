@@ -14,6 +14,7 @@ public sealed class ProcessTests
     // shows in virtual time that the leader stays the same.
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task A_killed_process_is_pruned_and_promoted_again_when_it_returns(string engine)
     {
         await using ProcessCluster cluster = new(engine);
@@ -42,6 +43,7 @@ public sealed class ProcessTests
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task After_all_processes_were_killed_the_configuration_is_as_before(string engine)
     {
         await using ProcessCluster cluster = new(engine);
@@ -100,6 +102,7 @@ public sealed class ProcessTests
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task A_server_with_an_emptied_directory_returns_as_a_new_one(string engine)
     {
         await using ProcessCluster cluster = new(engine);

@@ -4,6 +4,7 @@ namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests a campaign in a process of its own.</summary>
 [TestGroup(TestGroup.CpuBound)]
+[Slow]
 public sealed class CampaignSignalTests : IDisposable
 {
     private readonly TempDirectory _directory = new();

@@ -86,6 +86,7 @@ public sealed class SimulateCommandTests : IDisposable
 
     [Fact]
     [Extended]
+    [Slow]
     public void A_failure_in_a_range_is_reproduced_in_a_fresh_process()
     {
         string text = FailingRange.Run(FailingRange.Request, _directory.Path);
@@ -297,6 +298,7 @@ public sealed class SimulateCommandTests : IDisposable
     [InlineData(false)]
     [InlineData(true)]
     [Extended]
+    [Slow]
     public async Task A_shrunk_failure_is_written_to_a_directory(bool isRange)
     {
         string[] command = "simulate --seed 7 --servers 1 --duration 1s --faults bridge --shrink left".Split(' ');

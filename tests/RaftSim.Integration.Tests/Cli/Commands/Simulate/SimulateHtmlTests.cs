@@ -44,6 +44,7 @@ public sealed class SimulateHtmlTests : IDisposable
 
     [Fact]
     [Extended]
+    [Slow]
     public void A_shrunk_failure_is_written_as_a_page()
     {
         string text =

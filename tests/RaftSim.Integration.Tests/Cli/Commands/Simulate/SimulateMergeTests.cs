@@ -50,6 +50,7 @@ public sealed class SimulateMergeTests : IDisposable
     }
 
     [Fact]
+    [Extended]
     public async Task Missing_seeds_are_reported()
     {
         const string Worlds = "simulate --seeds 1..8 --duration 1s --faults none";

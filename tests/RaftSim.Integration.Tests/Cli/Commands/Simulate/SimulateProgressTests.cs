@@ -59,6 +59,7 @@ public sealed partial class SimulateProgressTests : IDisposable
     }
 
     [Fact]
+    [Slow]
     public async Task One_world_that_hangs_is_reported()
     {
         using ManualResetEventSlim isTold = new();
@@ -77,6 +78,7 @@ public sealed partial class SimulateProgressTests : IDisposable
     [Theory]
     [InlineData(null, "\nseed 7\nFAILED after [^:]*: never-struck: ")]
     [InlineData("results", "\nFAILED: 1 of 1 seeds failed\nseed 7 FAILED after [^:]*: never-struck: ")]
+    [Slow]
     public async Task A_range_in_which_a_world_hangs_also_reports_a_failure(string? results, string expected)
     {
         using ManualResetEventSlim hangs = new();
@@ -110,6 +112,7 @@ public sealed partial class SimulateProgressTests : IDisposable
     }
 
     [Fact]
+    [Slow]
     public async Task An_interrupted_world_keeps_its_output()
     {
         await using InProcess run = InProcess.StartWith(
@@ -131,6 +134,7 @@ public sealed partial class SimulateProgressTests : IDisposable
     }
 
     [Fact]
+    [Slow]
     public void A_second_run_is_watched_like_the_first()
     {
         SeedWorker worker = new(new JumpingTime(TimeSpan.FromMinutes(10)));
@@ -149,11 +153,13 @@ public sealed partial class SimulateProgressTests : IDisposable
     [InlineData(60, 30, true)]
     [InlineData(599, 0, false)]
     [InlineData(600, 0, true)]
+    [Slow]
     public void A_run_on_a_busy_machine_does_not_hang(int waited, int computed, bool isOver) => Assert.Equal(
         isOver,
         HangDetector.IsHung(TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(waited), TimeSpan.FromSeconds(computed)));
 
     [Fact]
+    [Slow]
     public void A_fresh_process_that_prints_nothing_is_abandoned()
     {
         SimulationRequest request = new(8, 8, 3, SimWorld.DurationMax, FaultPlan.All, null, null);

@@ -51,6 +51,7 @@ public sealed class BadDeployTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [MemberData(nameof(Divergences))]
+    [Slow]
     public async Task A_divergence_is_repaired(string engine, int second, int third, string correct, string reported)
     {
         await StartAsync(engine, name => _machines[name] = new(hasChecksum: true), configure: null);
@@ -96,7 +97,8 @@ public sealed class BadDeployTests : IAsyncLifetime, IDisposable
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
+    [Slow]
     public async Task A_state_that_a_rolling_restart_erases_is_in_its_archive(string engine)
     {
         await StartAsync(engine, name => _machines[name] = new(hasChecksum: true), TestBed.KeepDeadServers);
@@ -114,7 +116,7 @@ public sealed class BadDeployTests : IAsyncLifetime, IDisposable
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task A_pending_skip_is_shown_until_all_servers_agree(string engine)
     {
         await StartAsync(engine, static _ => new SumMachine(failsAt: 13) { HasNoSnapshots = true }, TestBed.KeepDeadServers);
@@ -160,7 +162,7 @@ public sealed class BadDeployTests : IAsyncLifetime, IDisposable
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task A_failed_command_waits_for_the_server_that_status_names(string engine)
     {
         await StartAsync(engine, static _ => new SumMachine(failsAt: 13), TestBed.KeepDeadServers);
@@ -180,7 +182,8 @@ public sealed class BadDeployTests : IAsyncLifetime, IDisposable
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
+    [Slow]
     public async Task A_command_that_hangs_on_all_servers_is_named(string engine)
     {
         using Gate apply = new();

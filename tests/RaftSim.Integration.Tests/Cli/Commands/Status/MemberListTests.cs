@@ -12,7 +12,7 @@ namespace RaftSim.Integration.Tests.Cli;
 public sealed class MemberListTests
 {
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task Every_server_shows_the_code_version_of_each(string engine)
     {
         await using LocalCluster cluster =

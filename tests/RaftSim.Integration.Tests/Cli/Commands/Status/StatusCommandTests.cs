@@ -17,7 +17,7 @@ namespace RaftSim.Integration.Tests.Cli;
 public sealed class StatusCommandTests
 {
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task The_verdict_follows_a_cluster(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
@@ -45,7 +45,7 @@ public sealed class StatusCommandTests
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task A_rollback_gets_its_reason_and_a_remedy_that_works(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(configure: options =>

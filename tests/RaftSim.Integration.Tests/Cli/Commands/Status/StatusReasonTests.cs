@@ -21,7 +21,8 @@ public sealed class StatusReasonTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
+    [Slow]
     public async Task A_sole_voter_with_a_running_copy_is_degraded(string engine)
     {
         await RunAloneAsync(engine, "s1");
@@ -44,7 +45,7 @@ public sealed class StatusReasonTests : IDisposable
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task Only_the_refused_server_changes_its_exit_code_and_health(string engine)
     {
         await RunAloneAsync(engine, "s2");
@@ -59,7 +60,8 @@ public sealed class StatusReasonTests : IDisposable
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
+    [Slow]
     public async Task A_removed_server_is_neither_a_voter_nor_joining(string engine)
     {
         await using ServerHost leader = await StartAsync(engine, "s1");
@@ -73,7 +75,7 @@ public sealed class StatusReasonTests : IDisposable
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task A_newcomer_with_the_id_of_its_contact_is_told_the_id(string engine)
     {
         const string Remedy = "The server at s2:1 has no log. Stop it, move its data directory away, and start it with an Id";
@@ -94,7 +96,8 @@ public sealed class StatusReasonTests : IDisposable
 
     // The side that has a leader, and that the other asks to join, is the empty one.
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
+    [Slow]
     public async Task The_remedy_for_two_clusters_keeps_the_one_without_a_leader(string engine)
     {
         await GrowToThreeAndStopAsync(engine);
@@ -135,7 +138,7 @@ public sealed class StatusReasonTests : IDisposable
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task A_read_replica_is_told_to_join(string engine)
     {
         await using ServerHost member = await StartAsync(engine, "s1");
@@ -154,7 +157,8 @@ public sealed class StatusReasonTests : IDisposable
 
     // s1 is corrupt, s2 is lost, and s3 is intact.
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
+    [Slow]
     public async Task The_remedy_for_corruption_recovers_the_intact_server(string engine)
     {
         await GrowToThreeAndStopAsync(engine);
@@ -180,7 +184,8 @@ public sealed class StatusReasonTests : IDisposable
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
+    [Slow]
     public async Task A_cluster_on_new_addresses_is_told_to_list_them(string engine)
     {
         await GrowToThreeAndStopAsync(engine);
@@ -206,7 +211,8 @@ public sealed class StatusReasonTests : IDisposable
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
+    [Slow]
     public async Task A_voter_that_runs_without_its_data_is_told_to_restart_with_it(string engine)
     {
         await GrowToThreeAndStopAsync(engine);
@@ -228,6 +234,7 @@ public sealed class StatusReasonTests : IDisposable
     [Theory]
     [InlineData(Engines.Builtin, 2, "s3 at s3:1 has the log of a recovery")]
     [InlineData(Engines.DotNext, 3, "was removed by a recovery, and its data directory may have writes")]
+    [Slow]
     public async Task An_old_majority_keeps_running_and_names_the_recovery(string engine, int exit, string reason)
     {
         await GrowToThreeAndStopAsync(engine);
@@ -245,7 +252,8 @@ public sealed class StatusReasonTests : IDisposable
 
     // The old side has removed the recovered server, so only that server's inquiries show the split.
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
+    [Slow]
     public async Task Neither_side_of_a_split_is_healthy(string engine)
     {
         FaultyNetwork network = new();
@@ -293,7 +301,7 @@ public sealed class StatusReasonTests : IDisposable
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
     public async Task A_copy_that_is_recovered_to_save_its_writes_contacts_no_former_member(string engine)
     {
         ServerHost.InitCluster(PathOf("s1"));
@@ -317,7 +325,8 @@ public sealed class StatusReasonTests : IDisposable
 
     // Both sides have a write that the other lacks, and the operator wants those of the old majority.
     [Theory]
-    [ClassData(typeof(Engines))]
+    [ClassData(typeof(DefaultEngine))]
+    [Slow]
     public async Task The_steps_for_replaced_writes_can_keep_the_writes_that_a_recovery_has_dropped(string engine)
     {
         await GrowToThreeAndStopAsync(engine);

@@ -195,6 +195,7 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
     [InlineData(3, 100, false)]
     [InlineData(2, 100, true)]
     [InlineData(3, 100, true)]
+    [Slow]
     public async Task Survivors_of_an_earlier_release_with_other_members_elect_the_recovered_server(
         int survivors, int beyondLog, bool knowsRecovered)
     {

@@ -46,6 +46,7 @@ public sealed class RecoveredCopyTests : IAsyncLifetime, IDisposable
     [LongData(Engines.DotNext, "pruned", ByJoin)]
     [LongData(Engines.DotNext, "voter", ByPeers)]
     [LongData(Engines.DotNext, "no leader", ByPeers)]
+    [Slow]
     public async Task A_copy_changes_neither_the_configuration_nor_the_term_of_its_cluster(
         string engine, string original, bool joins)
     {
@@ -89,6 +90,7 @@ public sealed class RecoveredCopyTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Slow]
     public async Task A_cluster_that_was_recovered_earlier_shrinks_to_one_server_and_grows_again(string engine)
     {
         await FormWithoutFourthAsync(engine, prunes: true);

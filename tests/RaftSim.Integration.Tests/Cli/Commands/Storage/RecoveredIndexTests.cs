@@ -23,6 +23,7 @@ public sealed class RecoveredIndexTests : IDisposable
     [InlineData(Engines.Builtin, Compacted.All, true)]
     [InlineData(Engines.DotNext, Compacted.All, true)]
     [InlineData(Engines.DotNext, Compacted.All, false)]
+    [Slow]
     public async Task Indexes_and_session_ids_rise_also_after_a_restart(string engine, Compacted compacted, bool isOnDisk)
     {
         await using RecoveryRig rig = new(engine, compacted, isOnDisk);

@@ -46,6 +46,7 @@ public sealed class ReturnAfterRecoveryTests
     [LongData(Engines.DotNext, Shorter, Compacted.Recovered, ReturnsAs.Joiner, InMemory)]
     [LongData(Engines.DotNext, Shorter, Compacted.Others, ReturnsAs.Peer, InMemory)]
     [LongData(Engines.DotNext, Shorter, Compacted.All, ReturnsAs.Peer, OnDisk)]
+    [Slow]
     public async Task A_removed_server_with_dropped_writes_stays_out_intact(
         string engine, int droppedWrites, Compacted compacted, ReturnsAs way, bool isOnDisk)
     {
@@ -83,6 +84,7 @@ public sealed class ReturnAfterRecoveryTests
     [LongData(Engines.DotNext, Longer, Compacted.All, ReturnsAs.UnlistedPeer, true)]
     [LongData(Engines.DotNext, Longer, Compacted.All, ReturnsAs.Peer, false)]
     [LongData(Engines.DotNext, Longer, Compacted.All, ReturnsAs.Peer, true)]
+    [Slow]
     public async Task A_lost_majority_never_erases_the_recovered_servers_writes(
         string engine, int droppedWrites, Compacted compacted, ReturnsAs way, bool electsFirst)
     {

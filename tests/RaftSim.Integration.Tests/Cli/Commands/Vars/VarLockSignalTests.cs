@@ -58,6 +58,7 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
     }
 
     [FactOn(Systems.Linux)]
+    [Slow]
     public async Task A_signal_for_the_group_arrives_once()
     {
         await using ChildServer run = Start($"exec setsid {Lock} sh job");
@@ -75,6 +76,7 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
     }
 
     [FactOn(Systems.Linux)]
+    [Slow]
     public async Task An_interrupt_aborts_the_script()
     {
         await using ChildServer script = ChildServer.Run(
@@ -92,6 +94,7 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
     [TheoryOn(Systems.Linux)]
     [InlineData("-- -")]
     [InlineData("")]
+    [Slow]
     public async Task A_job_stops_and_continues(string target)
     {
         await using ChildServer shell = ChildServer.Run(
@@ -111,6 +114,7 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
     [InlineData("", "KILL")]
     [InlineData("-- -", "KILL")]
     [InlineData("-- -", "STOP", "KILL")]
+    [Slow]
     public async Task No_process_of_the_command_outlives_a_killed_holder(string target, params string[] signals)
     {
         await File.WriteAllTextAsync(Path.Combine(_directory.Path, "job"), Scattered);
@@ -130,6 +134,7 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
     }
 
     [FactOn(Systems.Linux)]
+    [Slow]
     public async Task The_command_reads_the_input()
     {
         await using ChildServer run = Start($"exec {Lock} 'read -r code; exit $code'");
@@ -142,6 +147,7 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
     [TheoryOn(Systems.Linux)]
     [InlineData("exec env --ignore-signal=CHLD SHELL=/bin/false")]
     [InlineData("mkdir gone; cd gone; rmdir ../gone; exec env --block-signal SHELL=/missing")]
+    [Slow]
     public async Task The_parent_does_not_matter(string parent)
     {
         await using ChildServer run = Start($"{parent} {Lock} exit 3");

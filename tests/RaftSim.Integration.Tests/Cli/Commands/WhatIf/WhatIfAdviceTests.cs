@@ -25,6 +25,7 @@ public sealed class WhatIfAdviceTests : IDisposable
     [InlineData(
         "product nomad;autopilot CleanupDeadServers=false;for 30s;at 1s add 3;at 3s kill s0 s1 s2", 0,
         "--one-at-a-time --spacing 2m0s --cleanup-dead-servers true")]
+    [Slow]
     public async Task A_remedy_is_printed_with_the_command_that_shows_it(string scenario, int exit, string option)
     {
         await _shell.WriteAsync(scenario);
@@ -54,6 +55,7 @@ public sealed class WhatIfAdviceTests : IDisposable
     [Theory]
     [InlineData("servers 4;zones 2;at 1s kill z0", "1 more machine, to which every write is sent, and a third site")]
     [InlineData("zone a s0 s1 s2;at 1s kill s0 s1", "2 more machines, to which every write is sent, and 2 more sites")]
+    [Slow]
     public async Task The_cost_of_more_servers_includes_their_new_sites(string scenario, string cost)
     {
         await _shell.WriteAsync($"product nomad;for 9s;{scenario}");
@@ -62,6 +64,7 @@ public sealed class WhatIfAdviceTests : IDisposable
     }
 
     [Fact]
+    [Slow]
     public async Task A_remedy_must_work_under_every_seed()
     {
         await _shell.WriteAsync("product nomad-enterprise;servers 4;replica s3;for 9s;at 1s kill any 3");
@@ -82,6 +85,7 @@ public sealed class WhatIfAdviceTests : IDisposable
         "--server-stabilization-time 1s")]
     [InlineData("servers 2;for 9s;at 1s kill s0", "--more-servers 2")]
     [InlineData("servers 5;for 40s;at 1s kill s0 s1;at 26s kill s2", "--one-at-a-time --spacing 2m0s")]
+    [Slow]
     public async Task A_poor_remedy_is_left_out(string scenario, string poor)
     {
         await _shell.WriteAsync($"product nomad;{scenario}");
@@ -96,6 +100,7 @@ public sealed class WhatIfAdviceTests : IDisposable
     [Theory]
     [InlineData("crash s0 s1 s2")]
     [InlineData("kill all")]
+    [Slow]
     public async Task Without_a_remedy_the_advice_is_to_recover(string failure)
     {
         await _shell.WriteAsync($"for 5s;at 1s {failure}");
@@ -108,6 +113,7 @@ public sealed class WhatIfAdviceTests : IDisposable
     [Theory]
     [InlineData("for 5s;at 1s kill any 1")]
     [InlineData("for 5s;at 1s kill any 2;expect no-leader")]
+    [Slow]
     public async Task An_expected_outcome_gets_no_advice(string scenario)
     {
         await _shell.WriteAsync(scenario);

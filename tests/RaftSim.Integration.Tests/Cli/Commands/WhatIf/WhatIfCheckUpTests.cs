@@ -14,6 +14,7 @@ public sealed class WhatIfCheckUpTests : IDisposable
     public void Dispose() => _shell.Dispose();
 
     [Fact]
+    [Slow]
     public async Task A_sound_cluster_passes_and_each_row_can_be_repeated()
     {
         JsonNode checkUp = await _shell.JsonAsync("what-if --check-up --product nomad --duration 20s --seeds 1..2 --no-advice");
@@ -31,6 +32,7 @@ public sealed class WhatIfCheckUpTests : IDisposable
 
     // Each wait of the runbook is enough for its plan under other seeds, and a third of the needed time is not.
     [Fact]
+    [Slow]
     public async Task The_waits_of_the_runbook_hold_and_are_needed()
     {
         const string Cluster = "--product nomad --servers 4 --server-stabilization-time 40s";
@@ -61,6 +63,7 @@ public sealed class WhatIfCheckUpTests : IDisposable
     }
 
     [Fact]
+    [Slow]
     public async Task A_cluster_with_a_majority_in_one_zone_fails()
     {
         await _shell.WriteAsync("product nomad;zone <b> s0 s1;zone c s2;autopilot CleanupDeadServers=false");
@@ -77,6 +80,7 @@ public sealed class WhatIfCheckUpTests : IDisposable
     }
 
     [Fact]
+    [Slow]
     public async Task Each_remedy_is_given_once_with_the_failures_that_it_fixes()
     {
         string text = await _shell.RunAsync(
@@ -96,6 +100,7 @@ public sealed class WhatIfCheckUpTests : IDisposable
         ResultsOf(await _shell.JsonAsync("what-if --check-up --servers 1 --seed 1 --no-advice", exit: 1)));
 
     [Fact]
+    [Slow]
     public async Task The_table_fits_a_terminal_of_80_columns()
     {
         await using FakeScreen screen = new();
@@ -105,6 +110,7 @@ public sealed class WhatIfCheckUpTests : IDisposable
     }
 
     [Fact]
+    [Slow]
     public async Task A_running_cluster_gets_a_check_up_without_a_scenario()
     {
         await using LocalCluster cluster = await TestBed.StartAsync();

@@ -20,6 +20,7 @@ public sealed class WhatIfCommandTests : IDisposable
     [Theory]
     [MemberData(nameof(Examples))]
     [Extended]
+    [Slow]
     public async Task An_example_meets_its_expectations(string name)
     {
         string text = await SucceedAsync($"what-if {name} --seeds 1..4");

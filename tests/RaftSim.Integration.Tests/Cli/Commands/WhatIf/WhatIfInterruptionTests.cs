@@ -6,6 +6,7 @@ namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>After Ctrl+C, <c>raftsim what-if</c> prints what it knows so far, marks it as partial, and ends with 1.</summary>
 [TestGroup(TestGroup.CpuBound)]
+[Slow]
 public sealed class WhatIfInterruptionTests
 {
     [Fact]

@@ -24,6 +24,7 @@ public sealed partial class WhatIfPageTests : IDisposable
     [InlineData("--product nomad --kill 2 --duration 20s --seeds 1..2", 0, "Cost: ")]
     [InlineData("--check-up --servers 1 --seed 1 --no-advice", 1, "The report for each row")]
     [InlineData("q.txt --check-up --product nomad --duration 15s --seed 1", 1, "This fixes ")]
+    [Slow]
     public async Task The_page_has_what_the_terminal_prints(string arguments, int exit, string printed)
     {
         await _shell.WriteAsync("# <i>Title</i>;servers <i>a b&amp c;zone east <i>a b&amp;zone west c");
@@ -34,6 +35,7 @@ public sealed partial class WhatIfPageTests : IDisposable
     [Theory]
     [InlineData("--stop leader --seeds 1..3", "The most common outcome", "the most common outcome")]
     [InlineData("--kill 1 --seeds 1..4", "The worst of 4 runs", "the worst run")]
+    [Slow]
     public async Task The_timeline_shows_the_run_of_the_last_table(string arguments, string heading, string shown)
     {
         JsonNode json = await _shell.JsonAsync($"what-if {arguments} --duration 12s --no-advice --html p.html");
@@ -56,6 +58,7 @@ public sealed partial class WhatIfPageTests : IDisposable
     [InlineData("--stop leader")]
     [InlineData("--stop 2")]
     [InlineData("--check-up")]
+    [Slow]
     public async Task The_page_of_a_running_cluster_has_what_the_terminal_prints(string question)
     {
         await using LocalCluster cluster = await TestBed.StartAsync();

@@ -23,6 +23,7 @@ public sealed class WhatIfRecoveryTests : IDisposable
     [InlineData("product nomad;at 1s kill s1 s2;at 9s expect no-leader", $"starting one server (s1) with its data {Resumes}")]
     [InlineData("at 1s stop s2", $"starting one server (s2) {Restores}")]
     [InlineData("product nomad;at 1s kill s2", $"starting one server (s2) {Restores}")]
+    [Slow]
     public async Task The_steps_of_a_recovery_bring_the_cluster_back(string scenario, string sentence)
     {
         await _shell.WriteAsync($"for 9s;{scenario}");
@@ -41,6 +42,7 @@ public sealed class WhatIfRecoveryTests : IDisposable
     [Theory]
     [InlineData("raftsim", "raftsim help lost-quorum")]
     [InlineData("nomad", "raft/peers.json")]
+    [Slow]
     public async Task Without_a_majority_that_has_its_data_no_start_is_promised(string product, string procedure)
     {
         await _shell.WriteAsync($"product {product};for 9s;at 1s wipe s0 s1;expect no-leader");

@@ -64,6 +64,7 @@ public sealed class WhatIfSuspectedFailureTests : IDisposable
     [InlineData("n2", "alive", "n1 does not respond")]
     [InlineData("n2", "leaving", "n1 is leaving")]
     [InlineData("n1", "leaving", "n1 is leaving")]
+    [Slow]
     public async Task A_suspected_server_is_down(string leader, string status, string reason)
     {
         FakeNomad nomad = new(new("n1") { Status = status, IsFrozen = true }, new("n2"), new("n3")) { Leader = leader };
@@ -79,6 +80,7 @@ public sealed class WhatIfSuspectedFailureTests : IDisposable
     [Theory]
     [InlineData(true, 3)]
     [InlineData(false, 30)]
+    [Slow]
     public void Of_interchangeable_followers_only_one_is_assumed_to_have_failed(bool isSymmetric, int followers)
     {
         WhatIfScenario whatIf =
@@ -92,6 +94,7 @@ public sealed class WhatIfSuspectedFailureTests : IDisposable
     [InlineData(3, "/nothing", "")]
     [InlineData(3, ClusterHealth.Path, "If n1 were already dead, the verdict would change: Lost.")]
     [InlineData(5, ClusterHealth.Path, "If one were already dead, the verdict would not change.")]
+    [Slow]
     public async Task Without_evidence_an_undetected_failure_is_simulated(int servers, string denied, string caveat)
     {
         FakeNomad nomad = new([.. Enumerable.Range(1, servers).Select(static one => new FakeServer($"n{one}"))]);
