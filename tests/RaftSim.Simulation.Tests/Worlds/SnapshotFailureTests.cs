@@ -16,7 +16,9 @@ public sealed class SnapshotFailureTests
     {
         Listener listener = new();
         int captures = 0;
-        SimWorld world = WorldOf(listener, step => step == "capture" && ++captures <= 3);
+
+        // Each of the three servers first captures its initial state.
+        SimWorld world = WorldOf(listener, step => step == "capture" && ++captures is > 3 and <= 6);
 
         world.Run(Span).RequireSuccess();
 

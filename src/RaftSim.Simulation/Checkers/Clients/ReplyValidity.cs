@@ -288,7 +288,8 @@ internal sealed class ReplyValidity : IBuiltInChecker
             // acknowledges no command.
             ServerErrorKind.OutcomeUnknown => call.Kind.IsWrite && (call.IsExpired || now.Term != call.Before.Term
                 || now.LogStart != call.Before.LogStart || call.Request is ProposeRequest { Session: not null }
-                || !now.Configuration.Contains(now.Self)),
+                || (call.Server.Apply is { Machine: not (IDiskStateMachine or NoStateMachine) }
+                    && !now.Configuration.Contains(now.Self))),
 
             // The limits on open sessions and waiting requests cannot be reached with fewer requests. Only tests limit
             // their bytes.

@@ -14,6 +14,7 @@ internal sealed class CommandUndo(StateMachineRunner runner)
     private readonly SessionMachine _machine = runner.Machine;
     private byte[]? _initialState;
     private bool _hasBegun;
+    private string? _error;
     private RunningChecksum _checksumBefore;
 
     /// <summary>Why no command of this kind of state machine can be undone; <see langword="null"/> if they can.</summary>
@@ -55,6 +56,20 @@ internal sealed class CommandUndo(StateMachineRunner runner)
     /// <summary>Executes a part of the replay. Returns why the state cannot be rebuilt, or an empty string.</summary>
     public string Replay(ReplayJob job)
     {
+        // The next parts are queued already, and must not build on a wrong state.
+        _error ??= TryReplay(job);
+        if (_error is not null)
+        {
+            _machine.Replay?.AfterFailedUndo();
+            return _error;
+        }
+
+        _machine.Checksums.IsPaused = !job.IsLast;
+        return "";
+    }
+
+    private string? TryReplay(ReplayJob job)
+    {
         try
         {
             if (job.RestoresInitialState)
@@ -74,8 +89,7 @@ internal sealed class CommandUndo(StateMachineRunner runner)
             return StateMachineRunner.DescribeFailure(e);
         }
 
-        _machine.Checksums.IsPaused = !job.IsLast;
-        return job.IsLast && HasOtherResults() ? "the commands before it have returned other results" : "";
+        return job.IsLast && HasOtherResults() ? "the commands before it have returned other results" : null;
     }
 
     // This finds a state machine whose restore keeps a part of the former state.

@@ -75,6 +75,9 @@ internal sealed class ReplayCheck(StateDigester state, AppliedState? previous, l
         Forget(through);
     }
 
+    /// <summary>Must be called if the state could not be rebuilt after a failed command, so that it is not recorded.</summary>
+    public void AfterFailedUndo() => _last = null;
+
     /// <summary>After an entry: returns why the server must stop; <see langword="null"/> if it need not.</summary>
     public string? AfterApply(in AppliedEntry entry)
     {
