@@ -20,6 +20,7 @@ public sealed class RequestTests
         Assert.IsType<AutopilotConfigReply>(settings.Reply);
     }
 
+    // A client that gives up after 5 s, like python-nomad, still gets a reply.
     [Fact]
     public void Without_a_leader_a_request_is_refused_after_the_hold_time()
     {
@@ -34,25 +35,8 @@ public sealed class RequestTests
         AssertEach(requests, request =>
         {
             Assert.Equal(new ErrorReply(ServerErrorKind.NoLeader, "No cluster leader"), request.Reply);
-            AssertTook(request, Duration.Seconds(5));
+            AssertTook(request, Duration.Milliseconds(4_500));
         });
-    }
-
-    // With the default settings of servers, a client that gives up after 5 s, like python-nomad, still gets a reply.
-    [Fact]
-    public void Without_a_leader_the_answer_comes_before_clients_give_up()
-    {
-        ServerOptions usual = new() { Name = "s", Address = new("s:1"), Peers = [], WallClockOrigin = default };
-        SimWorld world = WithoutLeader(out int alone, new SimOptions
-        {
-            Configure = (_, options) => options with { RpcHoldTimeout = usual.RpcHoldTimeout },
-        });
-
-        SimRequest request = world.Request(alone, new GetAutopilotHealthRequest());
-        world.Await(() => request.IsOver, "a refusal");
-
-        Assert.Equal(ServerErrorKind.NoLeader, Assert.IsType<ErrorReply>(request.Reply).Kind);
-        AssertTook(request, Duration.Milliseconds(4_500));
     }
 
     [Fact]

@@ -45,7 +45,9 @@ public sealed class OwnSnapshotScriptTests
         cluster.Write(Every);
         cluster.World.RunFor(_retry + Soon);
         cluster.Write(1);
-        Assert.True(cluster[0].Count(MachineCall.Capture) == 1
+
+        // The first capture is that of the initial state.
+        Assert.True(cluster[0].Count(MachineCall.Capture) == 2
             && cluster.Events(0, EventAction.TakeSnapshot, EventPhase.Failed, ReasonCode.SwitchedOff) is [_],
             "the lack of snapshots is not found and reported once");
         RequireNoSave(cluster, "does not support snapshots");
