@@ -27,7 +27,7 @@ public sealed class SnapshotContentTests
                 byte[] prefix = SnapshotPrefix.Of(SnapshotMap.Encode(manifest));
 
                 List<byte[]> chunks = Take(manifest, state, out SnapshotInProgress taking);
-                byte[] restored = Restore(chunks, taking.Stored, out SnapshotLoad restore);
+                byte[] restored = Restore(chunks, taking.Stored, out SnapshotContent restore);
 
                 string what = $"a manifest with {configuration} bytes, a state of {length}";
                 Assert.True(state.AsSpan().SequenceEqual(restored), what);
@@ -52,7 +52,7 @@ public sealed class SnapshotContentTests
         byte[] prefix = SnapshotPrefix.Of(SnapshotMap.Encode(Manifest(100)));
         for (int length = 0; length < prefix.Length; length++)
         {
-            SnapshotLoad restore = new(1, Stored);
+            SnapshotContent restore = new(Stored);
             Assert.True(restore.Consume(prefix.AsMemory(0, length)).IsEmpty);
             Assert.Null(restore.Manifest);
         }
@@ -64,7 +64,7 @@ public sealed class SnapshotContentTests
     [InlineData((64 << 20) + 1)]
     public void An_absurd_length_is_reported_as_corruption(int length)
     {
-        SnapshotLoad restore = new(1, Stored);
+        SnapshotContent restore = new(Stored);
 
         Assert.True(restore.Consume(BitConverter.GetBytes(length)).IsEmpty);
         Assert.True(restore.Consume(new byte[100]).IsEmpty);
@@ -75,7 +75,7 @@ public sealed class SnapshotContentTests
     [Fact]
     public void A_manifest_that_cannot_be_read_is_corruption()
     {
-        SnapshotLoad restore = new(1, Stored);
+        SnapshotContent restore = new(Stored);
 
         InvariantException fault = Assert.Throws<InvariantException>(
             () => restore.Consume(SnapshotPrefix.Of([0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff])));
@@ -110,9 +110,9 @@ public sealed class SnapshotContentTests
         return chunks;
     }
 
-    private static byte[] Restore(List<byte[]> chunks, in StoredSnapshot stored, out SnapshotLoad restore)
+    private static byte[] Restore(List<byte[]> chunks, in StoredSnapshot stored, out SnapshotContent restore)
     {
-        restore = new(2, stored);
+        restore = new(stored);
         List<byte> restored = [];
         foreach (byte[] chunk in chunks)
         {

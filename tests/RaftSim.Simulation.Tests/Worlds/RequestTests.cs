@@ -130,9 +130,9 @@ public sealed class RequestTests
     }
 
     // Creates a world in which two of three servers are down and the third one has no leader.
-    private static SimWorld WithoutLeader(out int alone, SimOptions? options = null)
+    private static SimWorld WithoutLeader(out int alone)
     {
-        SimWorld world = new(seed: 21, servers: 3, options);
+        SimWorld world = new(seed: 21, servers: 3);
         int leader = world.AwaitLeader();
         world.Commit(leader, "before");
         alone = world.Next(leader);

@@ -62,7 +62,8 @@ public sealed class MembershipScriptTests : FormedClusterTests
                 Cluster.ReplyTo(request, Hold + Soon), "only 1 of the 2 remaining voters would be alive");
         }
 
-        // The server counts as failed by now. A second request must not call it unknown before its removal is committed.
+        // Once the server counts as failed, a second request must not call it unknown before its removal is committed.
+        World.RunFor(Cluster.FailureTimeout);
         World.Network.Rule = static (_, _, sent) => sent.Lane == Lane.Bulk ? Verdict.Delay(Soon * 2) : Verdict.Keep;
         SimRequest first = World.Request(Leader, Force(Follower));
         Cluster.Await(() => !Cluster.IsConfigured(Follower, Leader), Soon, "a failed server is not removed");

@@ -14,6 +14,9 @@ internal sealed class CountingMachine : SimpleStateMachine
     /// <summary>The failed command.</summary>
     public const string Fatal = "fatal";
 
+    /// <summary>The command that runs out of memory. That is no property of a command, so it stops its server.</summary>
+    public const string OutOfMemory = "out of memory";
+
     /// <summary>The command that adds <see cref="OverflowNotes"/>, and then throws.</summary>
     public const string Overflow = "overflow";
 
@@ -42,7 +45,7 @@ internal sealed class CountingMachine : SimpleStateMachine
     /// <summary>The query that tries to publish an event with the last entry.</summary>
     public static QueryRequest LateEvent => new(new byte[2]);
 
-    /// <summary>Whether it is a build that accepts <see cref="Fatal"/>.</summary>
+    /// <summary>Whether it is a build that accepts <see cref="OutOfMemory"/>.</summary>
     public bool IsPatched { get; set; }
 
     /// <summary>Whether it is a build that accepts <see cref="Overflow"/>.</summary>
@@ -78,7 +81,12 @@ internal sealed class CountingMachine : SimpleStateMachine
     public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
     {
         string note = Encoding.UTF8.GetString(entry.Payload.Span);
-        Add(entry, isFatal: note is Fatal && !IsPatched);
+        if (note is OutOfMemory && !IsPatched)
+        {
+            throw new InsufficientMemoryException("the note is too large");
+        }
+
+        Add(entry, isFatal: note is Fatal);
         if (note is Overflow)
         {
             _notes += OverflowNotes - 1;

@@ -21,7 +21,7 @@ public sealed class SkipScriptTests
         int late = cluster.Follower;
         LogIndex before = cluster.Write();
         world.RunFor(Soon);
-        string setting = StopAll(cluster, CountingMachine.Fatal);
+        string setting = StopAll(cluster, CountingMachine.OutOfMemory);
         cluster.Loses = cluster.EntriesAfter(before, late);
         Array.ForEach(cluster.Servers, server => cluster.Restart(server, server == late ? null : setting));
         cluster.AwaitLeader();
@@ -53,7 +53,7 @@ public sealed class SkipScriptTests
         cluster.RequireNotes(notes);
         Assert.True(world.Status(Leader).LastIndex == last.Next, "the leader writes more than one entry for a skip");
         Assert.True(NonEmpty(cluster.Servers).All(server => CountSkips(cluster, server) == 1), "a skip is not reported once");
-        string both = StopAll(cluster, CountingMachine.Fatal);
+        string both = StopAll(cluster, CountingMachine.OutOfMemory);
         Assert.True(both.StartsWith($"{setting},", StringComparison.Ordinal), $"the error names {both}, without {setting}");
     }
 
@@ -66,7 +66,7 @@ public sealed class SkipScriptTests
         cluster.Form(static usual => usual with { InitialAutopilot = usual.InitialAutopilot with { CleanupDeadServers = true } });
         string missing = cluster.World.Node(cluster.Follower).Id.Value;
         cluster.Write();
-        string setting = StopAll(cluster, CountingMachine.Fatal);
+        string setting = StopAll(cluster, CountingMachine.OutOfMemory);
         int[] started = [Leader, cluster.Other];
         Array.ForEach(started, server => cluster.Restart(server, setting));
 
@@ -83,7 +83,7 @@ public sealed class SkipScriptTests
         cluster.Form(options => options with { AppendEntriesMax = 1, SnapshotEntries = hasSnapshots ? 1UL : 1_000 });
         LogIndex before = cluster.Write();
         cluster.Loses = cluster.EntriesAfter(before, cluster.Follower);
-        string setting = StopAll(cluster, CountingMachine.Fatal);
+        string setting = StopAll(cluster, CountingMachine.OutOfMemory);
         Func<int, int, ServerMessage, bool> later = cluster.EntriesAfter(before.Next, cluster.Follower);
         cluster.Loses = (from, to, message) =>
             later(from, to, message) || (to == cluster.Follower && message.Kind == ServerMessageKind.Announcement);
@@ -164,12 +164,12 @@ public sealed class SkipScriptTests
     {
         TimedCluster cluster = new(seed);
         cluster.Form(servers: 1);
-        string[] next = cluster.Random.Below(3) switch { 0 => [], 1 => ["note"], _ => [CountingMachine.Fatal] };
+        string[] next = cluster.Random.Below(3) switch { 0 => [], 1 => ["note"], _ => [CountingMachine.OutOfMemory] };
         string setting = StopAll(cluster, [CountingMachine.FatalAlarm, .. next]);
         string error = cluster.EventsOf(Leader)[^1].Text;
         Assert.True(error.Contains("this call of Wake", StringComparison.Ordinal), $"the error names no wake: {error}");
         cluster.Restart(Leader, setting);
-        if (next is [CountingMachine.Fatal])
+        if (next is [CountingMachine.OutOfMemory])
         {
             cluster.AwaitLeader();
             cluster.Restart(Leader, AwaitSkipSetting(cluster, Leader));

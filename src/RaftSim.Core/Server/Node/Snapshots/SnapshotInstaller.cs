@@ -64,13 +64,13 @@ internal sealed class SnapshotInstaller(
     {
         SnapshotLoad restore = _restore!;
         ReadOnlyMemory<byte> content = restore.Consume(chunk, isLast);
-        if (restore.Manifest is { IsMetadataOnly: true })
+        if (restore.Content.Manifest is { IsMetadataOnly: true })
         {
-            FailMissingState(restore.Snapshot.Last.Index);
+            FailMissingState(restore.Last.Index);
         }
-        else if (restore.Manifest?.UsedVersion > self.CodeVersion)
+        else if (restore.Content.Manifest?.UsedVersion > self.CodeVersion)
         {
-            applier.State.RaiseUsedVersion(restore.Manifest.UsedVersion);
+            applier.State.RaiseUsedVersion(restore.Content.Manifest.UsedVersion);
             shutdown.Fail(applier.FatalError!);
         }
         else
@@ -189,19 +189,19 @@ internal sealed class SnapshotInstaller(
             return;
         }
 
-        if (restore.Manifest is null)
+        if (restore.Content.Manifest is null)
         {
-            shutdown.Fail(restore.ManifestError);
+            shutdown.Fail($"snapshot of index {restore.Last.Index}: {restore.Content.ManifestError}");
             return;
         }
 
-        LogIndex last = restore.Snapshot.Last.Index;
+        LogIndex last = restore.Last.Index;
         if (self.HasConsensus && self.Raft.Commit >= last)
         {
             // Log replication overtook the fetch. Once those entries are applied, the snapshot is equivalent to a local one.
             _restore = null;
             restore.Abandon();
-            applier.ReportSnapshot(restore.Handle, now);
+            applier.ReportSnapshot(restore.Content.Handle, now);
             return;
         }
 
@@ -216,12 +216,12 @@ internal sealed class SnapshotInstaller(
 
     private void Install(SnapshotLoad restore, MonoTime now)
     {
-        LogIndex last = restore.Snapshot.Last.Index;
+        LogIndex last = restore.Last.Index;
         _restore = null;
-        applier.Install(restore.Manifest!, restore.Snapshot.Last);
-        self.Raft.SnapshotInstalled(restore.Handle, now);
+        applier.Install(restore.Content.Manifest!, restore.Last);
+        self.Raft.SnapshotInstalled(restore.Content.Handle, now);
         events.Raise(ServerEventKind.Snapshot, new(EventAction.FetchSnapshot, EventPhase.Done),
-            $"snapshot of index {last} fetched from the leader: {restore.Length} bytes");
+            $"snapshot of index {last} fetched from the leader: {restore.Content.Length} bytes");
     }
 
     private void FinishCommit(MonoTime now)
@@ -235,10 +235,10 @@ internal sealed class SnapshotInstaller(
 
         SnapshotLoad restore = _restore!;
         _restore = null;
-        applier.Recover(restore.Manifest!, _committingThrough);
+        applier.Recover(restore.Content.Manifest!, _committingThrough);
         store.DropOld();
         IsRecovered = true;
-        Recovered = restore.Handle;
-        RecoveredCluster = restore.Snapshot.Cluster;
+        Recovered = restore.Content.Handle;
+        RecoveredCluster = restore.Content.Snapshot.Cluster;
     }
 }

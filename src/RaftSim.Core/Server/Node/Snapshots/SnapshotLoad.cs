@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using RaftSim.Storage;
-using RaftSim.Wire;
 
 namespace RaftSim.Server;
 
@@ -10,7 +9,6 @@ internal sealed class SnapshotLoad(SnapshotStore store, IdGenerator identities, 
     // The next chunks are read while the state machine loads one.
     private const int PendingStepsMax = 3;
 
-    private readonly SnapshotPrefix _prefix = new();
     private ulong _nextChunk;
     private ulong? _readTag;
     private int _pendingSteps;
@@ -19,21 +17,13 @@ internal sealed class SnapshotLoad(SnapshotStore store, IdGenerator identities, 
     /// <summary>Identifies its steps in the apply stage.</summary>
     public ulong Number { get; } = identities.NextNumber();
 
-    public StoredSnapshot Snapshot { get; } = store.Current!.Value;
+    public SnapshotContent Content { get; } = new(store.Current!.Value);
 
-    /// <summary>Why the manifest is missing.</summary>
-    public string ManifestError => $"snapshot of index {Snapshot.Last.Index}: {_prefix.Error ?? SnapshotPrefix.TruncatedError}";
-
-    /// <summary>The manifest at the beginning of the snapshot, once it has been read.</summary>
-    public SnapshotManifest? Manifest { get; private set; }
+    /// <summary>The last entry of the snapshot.</summary>
+    public LogPosition Last => Content.Snapshot.Last;
 
     /// <summary>Whether the state machine has all of the content, so that it can be committed or abandoned.</summary>
     public bool IsLoaded => _isAtEnd && _pendingSteps == 0;
-
-    /// <summary>The bytes of content so far.</summary>
-    public long Length { get; private set; }
-
-    public SnapshotHandle Handle => new(Snapshot.Last, Manifest!.ConfigurationIndex, Manifest.Configuration, Length);
 
     public void Begin() => Submit(Step(SnapshotOpKind.BeginRestore));
 
@@ -43,17 +33,9 @@ internal sealed class SnapshotLoad(SnapshotStore store, IdGenerator identities, 
     /// <summary>Consumes the manifest's bytes from a chunk that the store has read, and returns the rest.</summary>
     public ReadOnlyMemory<byte> Consume(ReadOnlyMemory<byte> chunk, bool isLast)
     {
-        ReadOnlyMemory<byte> content = chunk[SnapshotFormat.ChunkHeaderBytes..];
         _readTag = null;
         _isAtEnd = isLast;
-        Length += content.Length;
-        content = content[_prefix.Consume(content.Span)..];
-        if (Manifest is null && _prefix.IsComplete)
-        {
-            Manifest = SnapshotMap.Decode(_prefix.Bytes);
-        }
-
-        return content;
+        return Content.Consume(chunk[SnapshotFormat.ChunkHeaderBytes..]);
     }
 
     /// <summary>Passes that rest to the state machine.</summary>
@@ -77,7 +59,7 @@ internal sealed class SnapshotLoad(SnapshotStore store, IdGenerator identities, 
     /// <summary>Replaces the state. Everything that is submitted from here on finds the new one.</summary>
     public void Commit(DiskId disk) => queue.Submit(Step(SnapshotOpKind.CommitRestore) with
     {
-        Through = Snapshot.Last.Index, Checkpoint = new(disk, Snapshot.Cluster, Snapshot.Last, Manifest!),
+        Through = Last.Index, Checkpoint = new(disk, Content.Snapshot.Cluster, Last, Content.Manifest!),
     });
 
     public void Abandon() => queue.Submit(Step(SnapshotOpKind.AbandonRestore));

@@ -142,8 +142,8 @@ internal sealed class StateRebuilder(
     {
         if (restore.IsLoaded)
         {
-            _replicated.Cluster.Restore(restore.Manifest ?? throw new InvariantException(restore.ManifestError));
-            _replayed = restore.Snapshot.Last.Index;
+            _replicated.Cluster.Restore(restore.Content.Manifest ?? throw new InvariantException(restore.Content.ManifestError));
+            _replayed = restore.Last.Index;
             restore.Commit(self.Disk);
         }
     }
