@@ -8,6 +8,9 @@ internal sealed class ApplyQueue(SkipState state, SkipTracker skips, IApplyStage
 {
     private readonly Queue<ApplyJob> _jobs = new();
 
+    // The entries whose results have not come up. While they are held, a peer may still report their skips.
+    private readonly Queue<EntriesJob> _unsettled = new();
+
     // While the executor holds a failed command: the last entry that it holds with it.
     private LogIndex? _heldThrough;
     private bool _isRebuilding;
@@ -46,13 +49,16 @@ internal sealed class ApplyQueue(SkipState state, SkipTracker skips, IApplyStage
             return;
         }
 
+        while (_unsettled.TryPeek(out EntriesJob? oldest) && oldest.Through <= skips.Settled)
+        {
+            _unsettled.Dequeue();
+        }
+
         skips.AddCommitted();
         state.Awaited = state.Failed?.Skip;
         if (_heldThrough is { } held && !_isRebuilding && MayPass(held))
         {
-            _heldThrough = null;
-            stage.Submit(new ResumeJob(state.Agreed));
-            skips.RecordSubmitted(held);
+            Resume(held);
         }
 
         while (_heldThrough is null && _jobs.TryPeek(out ApplyJob? job) && TryPass(job))
@@ -85,6 +91,18 @@ internal sealed class ApplyQueue(SkipState state, SkipTracker skips, IApplyStage
 
     private bool MayPass(LogIndex through) => state.Awaited is null && !_isHalted && state.Promises.TryPass(through);
 
+    private void Resume(LogIndex through)
+    {
+        foreach (EntriesJob batch in _unsettled)
+        {
+            skips.AddReported(batch.Entries.Span);
+        }
+
+        _heldThrough = null;
+        stage.Submit(new ResumeJob(state.Agreed));
+        skips.RecordSubmitted(through);
+    }
+
     // Passes on the first job, or splits it. Returns false if it must wait.
     private bool TryPass(ApplyJob job)
     {
@@ -99,6 +117,7 @@ internal sealed class ApplyQueue(SkipState state, SkipTracker skips, IApplyStage
             return mayPass;
         }
 
+        skips.AddReported(batch.Entries.Span);
         state.Awaited = skips.FirstUndecided(batch.Entries.Span);
         if (!MayPass(batch.Through))
         {
@@ -106,6 +125,7 @@ internal sealed class ApplyQueue(SkipState state, SkipTracker skips, IApplyStage
         }
 
         _jobs.Dequeue();
+        _unsettled.Enqueue(batch);
         stage.Submit(state.Agreed is [] ? batch : batch with { Entries = Skip.Tag(batch.Entries, state.Agreed) });
         skips.RecordSubmitted(batch.Through);
         return true;

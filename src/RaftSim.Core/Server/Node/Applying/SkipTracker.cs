@@ -49,10 +49,6 @@ internal sealed class SkipTracker(ThisServer self, SkipState state, Reporter eve
         Submitted = failure.Skip.Index.Previous;
         _late.Clear();
         state.Failed = state.Agreed.Contains(failure.Skip) ? null : failure;
-        if (_peerSkips.IndexOf(failure.Skip) is >= 0 and int at)
-        {
-            Agree(_peerSkips[at]);
-        }
     }
 
     /// <summary>Returns whether results may be used. If not, they include a command that the cluster has skipped.</summary>
@@ -117,7 +113,7 @@ internal sealed class SkipTracker(ThisServer self, SkipState state, Reporter eve
             {
                 Agree(skip);
             }
-            else if (skip.Index > Settled && _peerSkips.Count < PeerSkipsMax && !_peerSkips.Contains(skip))
+            else if (skip.Index > Submitted && _peerSkips.Count < PeerSkipsMax && !_peerSkips.Contains(skip))
             {
                 _peerSkips.Add(skip);
             }
@@ -125,7 +121,7 @@ internal sealed class SkipTracker(ThisServer self, SkipState state, Reporter eve
     }
 
     /// <summary>Agrees on the skips that are committed in this server's log, but not delivered yet.</summary>
-    /// <remarks>Two leaders may each append a skip of one command, with and without a cause. The first gives the result.</remarks>
+    /// <remarks>Two leaders may each append a skip of one command, with and without a cause. The first one counts.</remarks>
     public void AddCommitted()
     {
         foreach (Skip skip in state.Lookahead.TakeCommitted(self.Raft))
@@ -138,8 +134,8 @@ internal sealed class SkipTracker(ThisServer self, SkipState state, Reporter eve
         }
     }
 
-    /// <summary>Returns the first skip of these entries that this server waits for; <see langword="null"/> for none.</summary>
-    public Skip? FirstUndecided(ReadOnlySpan<AppliedEntry> entries)
+    /// <summary>Agrees on the skips of these entries that peers have reported.</summary>
+    public void AddReported(ReadOnlySpan<AppliedEntry> entries)
     {
         foreach (Skip skip in _peerSkips)
         {
@@ -148,9 +144,11 @@ internal sealed class SkipTracker(ThisServer self, SkipState state, Reporter eve
                 Agree(skip);
             }
         }
-
-        return FirstUndecided(state.Promises.Skips, entries, FirstUndecided(_configured, entries, null));
     }
+
+    /// <summary>Returns the first skip of these entries that this server waits for; <see langword="null"/> for none.</summary>
+    public Skip? FirstUndecided(ReadOnlySpan<AppliedEntry> entries) =>
+        FirstUndecided(state.Promises.Skips, entries, FirstUndecided(_configured, entries, null));
 
     /// <summary>Forgets the promises, skips and settings that the state machine has passed.</summary>
     public void DropObsolete()
@@ -173,7 +171,7 @@ internal sealed class SkipTracker(ThisServer self, SkipState state, Reporter eve
 
         if (_peerSkips.Count > 0)
         {
-            _peerSkips.RemoveAll(skip => skip.Index <= Settled);
+            _peerSkips.RemoveAll(skip => skip.Index <= Submitted);
         }
 
         // A skip past the end of the log is kept, because this server may just be lagging.
