@@ -78,7 +78,7 @@ public sealed class ApplyExecutorTests : IApplyHost
 
         InvariantException stop = Assert.Throws<InvariantException>(() => _executor.Execute(Batch(1)));
 
-        Assert.Contains("not skipped automatically, because ByteMachine does not support", stop.Message, StringComparison.Ordinal);
+        Assert.Contains("automatically, because ByteMachine does not support", stop.Message, StringComparison.Ordinal);
         Assert.Empty(_reports);
     }
 

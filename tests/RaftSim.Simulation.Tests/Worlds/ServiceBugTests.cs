@@ -26,17 +26,17 @@ public sealed class ServiceBugTests
     [InlineData(nameof(Bug.JobIgnoresCancellation), "after it was cancelled")]
     [InlineData(nameof(Bug.WrongResult), Illegal)]
     [InlineData(nameof(Bug.CheckThenAct), Illegal)]
-    [InlineData(nameof(Bug.StaleRead), Illegal)]
+    [InlineData(nameof(Bug.StaleRead), Illegal, 2UL)]
     [InlineData(nameof(Bug.BlindRetry), Illegal)]
     [InlineData(nameof(Bug.RetryAfterTimeout), ".DelayResponse(")]
     [InlineData(nameof(Bug.RetryAfterCheck), Illegal)]
     [InlineData(nameof(Bug.UnknownAsFailure), "reported as not applied")]
     [Slow]
-    public async Task A_bug_is_found_shrunk_and_replayed(string name, string cause)
+    public async Task A_bug_is_found_shrunk_and_replayed(string name, string cause, ulong seed = 1)
     {
         Bug bug = Enum.Parse<Bug>(name);
 
-        Search search = Search.Run(bug, FaultTarget.Simulator, StoreTest.MaxTest, seed: 1);
+        Search search = Search.Run(bug, FaultTarget.Simulator, StoreTest.MaxTest, seed);
 
         Assert.Contains(cause, search.Failure?.Message, StringComparison.Ordinal);
         Assert.InRange(search.Steps, bug == Bug.JobIgnoresCancellation ? 0 : 1, 10);

@@ -64,7 +64,8 @@ public sealed class SwarmTests(ITestOutputHelper output)
     public void Under_leader_churn_entries_of_several_terms_are_committed_at_once()
     {
         SimulationResult result =
-            SimWorld.Swarm(2_020, 5, FaultPlan.Of(FaultKind.Relay)).WithStateCoverage().Run(Duration.Seconds(60)).RequireSuccess();
+            SimWorld.Swarm(2_020, 5, FaultPlan.Of(FaultKind.Relay)).WithStateCoverage()
+                .Run(Duration.Seconds(60)).RequireSuccess();
         Assert.True(result.Elections > 10, $"{result.Elections} elections are no relay");
         Assert.True(result.Reached.Contains(SimState.EarlierTermCommitted));
         Assert.True(result.Reached.Contains(SimState.ThreeTermsCommitted));

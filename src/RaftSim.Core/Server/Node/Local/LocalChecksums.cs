@@ -29,7 +29,7 @@ internal sealed class LocalChecksums(ThisServer self, Reporter events, IApplySta
 
         // The apply stage does not know the stored verdict.
         ChecksumPoll poll = new(verdict?.After(before.Divergence), now, self.Options.AutopilotStateInterval * IdleRounds);
-        Latest = apply.Checksums;
+        Latest = apply.LatestChecksums;
         apply.Submit(new ChecksumJob(
             poll with { Applied = self.Raft.Status.Applied, CancelsReplayCheck = self.ReplayCheckIndex == LogIndex.Zero }));
         HasDivergedSinceStart = Latest.Divergence.IsInMinority;

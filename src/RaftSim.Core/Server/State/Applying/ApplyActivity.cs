@@ -14,8 +14,8 @@ internal readonly record struct ApplyActivity(LogIndex Entry, bool IsLoading)
     public static ApplyActivity Of(ApplyJob job) => job switch
     {
         EntriesJob { Entries.IsEmpty: false } batch => Of(batch.Entries.Span[0]),
-        ReplayJob or SnapshotJob { Op.Kind: SnapshotOpKind.BeginRestore or SnapshotOpKind.Restore or SnapshotOpKind.CommitRestore }
-            => new(LogIndex.Zero, IsLoading: true),
+        SnapshotJob { Op.Kind: SnapshotOpKind.BeginRestore or SnapshotOpKind.Restore or SnapshotOpKind.CommitRestore }
+            or ReplayJob => new(LogIndex.Zero, IsLoading: true),
         _ => default,
     };
 }

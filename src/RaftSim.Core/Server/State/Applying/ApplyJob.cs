@@ -18,7 +18,7 @@ internal sealed record EntriesJob(ReadOnlyMemory<AppliedEntry> Entries, LogIndex
 /// <summary>Executes a query, unless its client no longer waits. The report has its number.</summary>
 internal sealed record QueryJob(ulong Number, QueryRequest Request) : ApplyJob;
 
-/// <summary>Refreshes <see cref="IApplyStage.Checksums"/>. It has no report.</summary>
+/// <summary>Refreshes <see cref="IApplyStage.LatestChecksums"/>. It has no report.</summary>
 internal sealed record ChecksumJob(ChecksumPoll Poll) : ApplyJob;
 
 /// <summary>Executes a step of taking or restoring a snapshot.</summary>

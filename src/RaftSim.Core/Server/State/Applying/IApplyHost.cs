@@ -24,7 +24,7 @@ internal interface IApplyHost
     /// <param name="isUndone">Whether the command is undone. If not, the server stops.</param>
     void FailEntry(in AppliedEntry entry, Exception cause, bool isUndone);
 
-    /// <summary>After a step of an operator's restore: why there is too little memory to go on; null if there is enough.</summary>
+    /// <summary>After a step of an operator's restore: why there is too little memory to go on; otherwise null.</summary>
     string? FindMemoryShortage(RestoreStep step, Term term) => null;
 
     /// <summary>Calls <see cref="StateMachineRunner.CarryOut"/>, and reports its result.</summary>

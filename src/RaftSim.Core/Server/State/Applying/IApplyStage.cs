@@ -16,7 +16,7 @@ internal interface IApplyStage
     ApplyActivity Activity => default;
 
     /// <summary>The result of the latest <see cref="ChecksumJob"/> that has completed.</summary>
-    ChecksumReport Checksums => ChecksumReport.Empty;
+    ChecksumReport LatestChecksums => ChecksumReport.Empty;
 
     /// <summary>Records that the leader asks for this server's verdict on a restore, so that a rejection aborts it.</summary>
     void RecordRestorePoll(LogIndex restore) { }
