@@ -4,7 +4,6 @@ using Fastenshtein;
 using RaftSim.Cli.Api;
 using RaftSim.Cli.Output;
 using RaftSim.Cli.Settings;
-using RaftSim.Server;
 
 namespace RaftSim.Cli.Syntax;
 

@@ -57,7 +57,7 @@ internal static class MembershipCosts
     /// <summary>Says why a server of the Raft configuration cannot become the leader; empty if it can.</summary>
     public static string ObstacleToTransfer(ClusterStatus status, StatusServer server) => server switch
     {
-        _ when server.Name == status.Leader => $"{server.Name} is the leader already.",
+        _ when string.Equals(server.Name, status.Leader, StringComparison.Ordinal) => $"{server.Name} is the leader already.",
         { IsVoter: false } => $"{server.Name} cannot take over: it has no vote.",
         _ when !status.IsAlive(server) => $"{server.Name} cannot take over: it does not respond.",
         _ => "",

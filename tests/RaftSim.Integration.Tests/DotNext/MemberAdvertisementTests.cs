@@ -1,5 +1,4 @@
 using RaftSim.DotNext;
-using RaftSim.Raft;
 using static RaftSim.Integration.Tests.DotNext.EngineHost;
 
 namespace RaftSim.Integration.Tests.DotNext;

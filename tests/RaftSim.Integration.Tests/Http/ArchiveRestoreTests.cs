@@ -32,7 +32,7 @@ public sealed class ArchiveRestoreTests
     public async Task The_commit_has_the_saved_index_and_the_caller()
     {
         FakeOperator server = new();
-        using MemoryStream archive = new(Archives.Of(MetaOf(2, _state.Length), _state));
+        await using MemoryStream archive = new(Archives.Of(MetaOf(2, _state.Length), _state));
         ArchiveMeta meta = await ArchiveFormat.ReadAsync(archive, Stream.Null, CancellationToken.None);
 
         await ArchiveRestore.RestoreAsync(server, meta, archive, CancellationToken.None, caller: "an accessor");

@@ -1,7 +1,6 @@
 using System.Runtime.Versioning;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
-using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Storage;
 

@@ -4,7 +4,6 @@ using System.Text;
 using System.Text.Json.Serialization;
 using Google.Protobuf;
 using Grpc.Core;
-using RaftSim.Grpc;
 using RaftSim.Integration.Tests.Grpc;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;

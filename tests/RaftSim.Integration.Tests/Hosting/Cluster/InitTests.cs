@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Runtime;

@@ -1,5 +1,3 @@
-using RaftSim.Server;
-
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>Tests which requests for a new cluster count.</summary>

@@ -83,7 +83,9 @@ internal sealed class CountingMachine : SimpleStateMachine
         string note = Encoding.UTF8.GetString(entry.Payload.Span);
         if (note is OutOfMemory && !IsPatched)
         {
+#pragma warning disable MA0012 // It stands for the runtime, which cannot be made to run out of memory here.
             throw new InsufficientMemoryException("the note is too large");
+#pragma warning restore MA0012
         }
 
         Add(entry, isFatal: note is Fatal);

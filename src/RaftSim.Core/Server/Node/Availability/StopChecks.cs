@@ -1,4 +1,3 @@
-using RaftSim.Autopilot;
 using RaftSim.Raft;
 
 namespace RaftSim.Server;
