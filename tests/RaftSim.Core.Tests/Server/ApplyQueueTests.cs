@@ -20,7 +20,7 @@ public sealed class ApplyQueueTests : IApplyStage
         _queue.Submit(new EntriesJob(_entries, new(3)));
         _queue.Release();
         _passed.Clear();
-        _queue.BeginUndo(new(SkipOf(_entries[0]), new(1), "", ""));
+        _queue.BeginRebuild(new(SkipOf(_entries[0]), new(1), "", ""));
     }
 
     [Theory]
@@ -28,7 +28,7 @@ public sealed class ApplyQueueTests : IApplyStage
     [InlineData(false)]
     public void Work_goes_on_only_after_the_rebuild_and_the_agreement(bool isRebuiltFirst)
     {
-        Action[] steps = [_queue.EndUndo, () => _skips.Agree(SkipOf(_entries[0]))];
+        Action[] steps = [_queue.EndRebuild, () => _skips.Agree(SkipOf(_entries[0]))];
         _queue.Submit(new QueryJob(1, new(default)));
 
         steps[isRebuiltFirst ? 0 : 1]();
@@ -47,7 +47,7 @@ public sealed class ApplyQueueTests : IApplyStage
         Skip[] reported = Array.ConvertAll(_entries, SkipOf);
 
         _skips.AddPeerSkips(reported);
-        _queue.EndUndo();
+        _queue.EndRebuild();
         _queue.Release();
 
         Assert.Equal(reported, Assert.IsType<ResumeJob>(Assert.Single(_passed)).Skips);

@@ -69,7 +69,7 @@ internal sealed class ApplyQueue(SkipState state, SkipTracker skips, IApplyStage
     }
 
     /// <summary>Records that a command has failed. The executor holds it, and the state is rebuilt.</summary>
-    public void BeginUndo(ApplyFailure failure)
+    public void BeginRebuild(ApplyFailure failure)
     {
         _heldThrough = skips.Submitted;
         _isRebuilding = true;
@@ -77,7 +77,7 @@ internal sealed class ApplyQueue(SkipState state, SkipTracker skips, IApplyStage
     }
 
     /// <summary>Records that the state is rebuilt. The held work goes on once the skip of the command is agreed.</summary>
-    public void EndUndo() => _isRebuilding = false;
+    public void EndRebuild() => _isRebuilding = false;
 
     /// <summary>
     /// Passes no more work, because the server stops. Returns the last entry that this process may have completed;

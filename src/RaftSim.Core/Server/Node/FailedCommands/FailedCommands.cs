@@ -28,7 +28,7 @@ internal sealed class FailedCommands(
     /// <summary>Handles an exception in Apply: rebuilds the state before the command, or stops the server.</summary>
     public void HandleFailure(ApplyFailure failure)
     {
-        applier.Queue.BeginUndo(failure);
+        applier.Queue.BeginRebuild(failure);
         bool needsPromise = skips.Failed is not null;
         if (needsPromise && !skips.Promises.IsFirstAttempt(failure.Position))
         {

@@ -111,7 +111,7 @@ internal sealed class StateRebuilder(
         else if (_phase == Phase.Ending && _pendingReplays == 0)
         {
             _phase = Phase.Idle;
-            queue.EndUndo();
+            queue.EndRebuild();
         }
     }
 

@@ -72,7 +72,7 @@ internal sealed class ApplyExecutor(StateMachineRunner runner, IApplyHost host)
             catch (InvariantException thrown) when (thrown.InnerException is { } cause)
             {
                 // Not in the filter, which would run before the finally blocks of the state machine.
-                if (BeginUndo(entry, cause) is not { } failure)
+                if (TryBeginUndo(entry, cause) is not { } failure)
                 {
                     throw;
                 }
@@ -95,7 +95,7 @@ internal sealed class ApplyExecutor(StateMachineRunner runner, IApplyHost host)
     }
 
     // Returns null if the exception is of a kind that stops the server.
-    private ApplyFailure? BeginUndo(in AppliedEntry entry, Exception cause)
+    private ApplyFailure? TryBeginUndo(in AppliedEntry entry, Exception cause)
     {
         ApplyFailure? failure = runner.DescribeIfAlone(entry, cause);
         host.FailEntry(entry, cause, isUndone: failure is not null && _undo.Obstacle is null);

@@ -48,7 +48,7 @@ internal sealed class CommandUndo(StateMachineRunner runner)
     public ApplyFailure Begin(ApplyFailure failure)
     {
         _checksumBefore = _machine.Checksums.Running;
-        _machine.BeginUndo();
+        _machine.PrepareUndo();
         runner.EndOperatorRestore();
         return failure with { HasInitialState = _initialState is not null };
     }

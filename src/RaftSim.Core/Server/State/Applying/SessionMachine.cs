@@ -96,7 +96,7 @@ internal sealed class SessionMachine(IStateMachine machine, ReplayCheck? replay 
     }
 
     /// <summary>Prepares for the restore of an earlier state, after a command has failed.</summary>
-    internal void BeginUndo()
+    internal void PrepareUndo()
     {
         Checksums.IsPaused = true;
         _adapter?.IsUsed = false;
