@@ -118,7 +118,8 @@ internal sealed class BuiltInCheckers(World world)
 
     /// <summary>Returns the reconcile interval of a server's autopilot; null while it must not act.</summary>
     private Duration? ReconcileIntervalOf(int server) =>
-        world.At(server) is { Node.Autopilot.IsPassive: false, Options: { ReconciliationEnabled: true } options }
+        world.At(server)
+            is { Node: { IsStarted: true, Autopilot.IsPassive: false }, Options: { ReconciliationEnabled: true } options }
             ? options.AutopilotReconcileInterval
             : null;
 

@@ -25,6 +25,7 @@ public sealed class AutopilotLivenessTests
     private Duration _now = Duration.Seconds(100);
     private AutopilotState? _state;
     private WallTime _firstStateTime;
+    private bool _isPassive;
 
     public AutopilotLivenessTests()
     {
@@ -33,7 +34,7 @@ public sealed class AutopilotLivenessTests
         contacts.RecordLeadership(0, new(1));
         _registry = new ServerRegistry(number => ServerMetadata.Of(_specs[number].Of(number).Server));
         _model = new AutopilotModel(_settings, contacts, _registry);
-        _checker = new AutopilotLiveness(_model, contacts, _ => Duration.Seconds(10));
+        _checker = new AutopilotLiveness(_model, contacts, _ => _isPassive ? null : Duration.Seconds(10));
         Observe(_leader.Say(term: 1, role: RaftRole.Leader));
         Observe(_leader.Commit(new InitializeAutopilotCommand(AutopilotConfig.Default) { Id = default, Time = default }));
     }
@@ -112,6 +113,25 @@ public sealed class AutopilotLivenessTests
         Show(Enough);
         Observe(_leader.Say(commit: _leader.Log.LastIndex.Value));
         Caught(_checker, () => Show(Enough));
+    }
+
+    // No false alarm if autopilot has omitted its round during a short wait for the skip of a failed command.
+    [Fact]
+    public void A_pause_between_two_states_restarts_the_deadline()
+    {
+        const int Some = 8;
+        SetServer(0, new ServerSpec(Votes: true));
+        SetServer(1, new ServerSpec());
+        Configure(Members([0], 1));
+        Show(Some);
+        _isPassive = true;
+        _checker.RecordStep(0);
+        _isPassive = false;
+        Show(Some);
+
+        _checker.RecordStep(0);
+
+        Caught(_checker, () => Show(Some));
     }
 
     // A vote that is given in the same step in which it becomes due counts as checked. A vote that was not due does not.

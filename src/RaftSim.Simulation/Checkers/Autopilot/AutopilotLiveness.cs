@@ -11,7 +11,8 @@ namespace RaftSim.Simulation.Checkers;
 /// <param name="model">The model of autopilot.</param>
 /// <param name="contacts">Provides the clocks of a server.</param>
 /// <param name="intervalOf">Returns a server's reconcile interval; null while its autopilot must not act.</param>
-internal sealed class AutopilotLiveness(AutopilotModel model, Contacts contacts, Func<int, Duration?> intervalOf) : IChecker
+internal sealed class AutopilotLiveness(AutopilotModel model, Contacts contacts, Func<int, Duration?> intervalOf)
+    : IBuiltInChecker
 {
     private readonly PerServer<LeaderState> _leaders = new(_ => new LeaderState());
 
@@ -20,6 +21,18 @@ internal sealed class AutopilotLiveness(AutopilotModel model, Contacts contacts,
 
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
+
+    /// <inheritdoc/>
+    public void Subscribe(WorldListeners listeners) => listeners.Stepped += server => RecordStep(server.Number);
+
+    /// <summary>Restarts the deadline while autopilot must not act. That may begin and end between two states.</summary>
+    public void RecordStep(int server)
+    {
+        if (_leaders[server].Since is not null && intervalOf(server) is null)
+        {
+            _leaders[server].Since = null;
+        }
+    }
 
     /// <inheritdoc/>
     public void Raised(int server, in ServerEvent raised)
