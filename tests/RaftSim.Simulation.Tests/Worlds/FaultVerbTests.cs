@@ -100,4 +100,20 @@ public sealed class FaultVerbTests
         world.RunFor(Duration.Seconds(5));
         Assert.False(world.IsUp(leader));
     }
+
+    // Even an idle follower needs a moment for its last write.
+    [Fact]
+    public void A_server_that_is_restarted_during_its_shutdown_comes_back()
+    {
+        SimWorld world = new(seed: 1, servers: 3);
+        int follower = (world.AwaitLeader() + 1) % 3;
+        world.RunFor(Duration.Seconds(1));
+        int incarnation = world.Servers[follower].Incarnation;
+
+        world.Shutdown(follower);
+        world.Restart(follower);
+        world.RunFor(Duration.Seconds(2));
+
+        Assert.Equal((true, incarnation + 1), (world.IsUp(follower), world.Servers[follower].Incarnation));
+    }
 }

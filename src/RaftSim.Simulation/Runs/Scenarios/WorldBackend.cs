@@ -41,7 +41,8 @@ internal sealed class WorldBackend(SimWorld world, SimScenario scenario) : SimBa
     public override (string? Id, string? Address) Identify(int server) =>
         world.Parts.Addresses.HasMoved ? world.Parts.Addresses.Identify(world.Parts.At(server)) : base.Identify(server);
 
-    public override bool IsUp(int server) => world.IsUp(server);
+    // A server that only waits for its last write serves nothing more.
+    public override bool IsUp(int server) => world.Parts.ServerOf(server).Node is { IsRecordingStop: false };
 
     public override bool IsPresent(int server) => world.Parts.IsPresent(server);
 
