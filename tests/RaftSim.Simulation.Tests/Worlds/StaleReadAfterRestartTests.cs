@@ -36,6 +36,17 @@ public sealed class StaleReadAfterRestartTests
         Assert.IsNotType<ErrorReply>(served.Reply);
     }
 
+    // A leader can fill the cache before the replay ends. It must not keep a token whose deletion the server then applies.
+    [Fact]
+    public void Only_a_complete_cache_of_tokens_gets_changes_during_the_replay()
+    {
+        AclRecordCache<RawAclRecordView> cache = new("acl/", RawAclRecordView.None);
+        RestartAlone();
+
+        _world.Ask<ErrorReply>(0, cache.Request(isStale: true));
+        _world.Ask<RecordsReply>(0, (cache with { IsComplete = true }).Request(isStale: true));
+    }
+
     [Fact]
     public void A_stale_query_waits_for_the_replay()
     {

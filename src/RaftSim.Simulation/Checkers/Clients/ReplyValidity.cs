@@ -306,7 +306,7 @@ internal sealed class ReplyValidity : IBuiltInChecker
 
     private bool IsReplaying(TrackedCall call) =>
         call.Request is QueryRequest { Stale: true } or GetAutopilotConfigRequest { Stale: true }
-            or GetRecordsRequest { Stale: true }
+            or GetRecordsRequest { Stale: true, IsCacheComplete: false }
         && call.Status.HandedOut < (_firstLogEnds[call.Server.Number] ?? call.Status.LastIndex);
 
     private bool MayMachineRefuse(ServerRequest request) => request switch

@@ -66,7 +66,8 @@ internal sealed record AclRecordCache<T>(string Prefix, T Empty)
     public bool Includes(LogIndex published) => published <= Index;
 
     /// <summary>Returns the request for the changes since this cache's index.</summary>
-    public GetRecordsRequest Request(bool isStale) => new(Prefix, isStale) { Known = Index, OnlyChanges = true };
+    public GetRecordsRequest Request(bool isStale) =>
+        new(Prefix, isStale) { Known = Index, OnlyChanges = true, IsCacheComplete = isStale && IsComplete };
 
     /// <summary>
     /// Applies the reply to a <see cref="Request"/> from this or an earlier version of the cache. Replies may arrive in any

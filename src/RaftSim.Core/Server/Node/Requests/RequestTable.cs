@@ -81,7 +81,7 @@ internal sealed class RequestTable(
             case QueryRequest when applier.IsReplaying:
                 // It waits, as any read waits for a leader.
                 break;
-            case GetAutopilotConfigRequest or GetRecordsRequest when applier.IsReplaying:
+            case GetAutopilotConfigRequest or GetRecordsRequest { IsCacheComplete: false } when applier.IsReplaying:
                 // A status and a token check begin with these, and must not wait for them.
                 clients.Complete(pending, Replaying);
                 break;

@@ -275,6 +275,12 @@ internal sealed record GetRecordsRequest(string Prefix, bool Stale = false) : Se
     /// </summary>
     public bool OnlyChanges { get; init; }
 
+    /// <summary>
+    /// Whether the client's records already include all that was committed before the server's start. It then gets later changes
+    /// also while the server replays its log. Only a stale request needs this, so it is not sent to another server.
+    /// </summary>
+    public bool IsCacheComplete { get; init; }
+
     /// <inheritdoc/>
     public override bool IsWrite => false;
 
