@@ -45,15 +45,16 @@ public sealed class LostLeaderTests
     [Fact]
     public void A_server_without_a_successor_stops_soon()
     {
+        var lastWrite = Duration.Milliseconds(10);
         SimWorld three = new(seed: 33);
         int follower = three.Next(three.AwaitLeader());
         three.Shutdown(follower);
-        Assert.False(three.IsUp(follower));
+        Assert.True(three.RunUntil(() => !three.IsUp(follower), lastWrite));
 
         SimWorld one = new(seed: 33, servers: 1);
         one.AwaitLeader();
         one.Shutdown(0);
-        Assert.False(one.IsUp(0));
+        Assert.True(one.RunUntil(() => !one.IsUp(0), lastWrite));
 
         SimWorld two = new(seed: 33, servers: 2);
         int leader = two.AwaitLeader();

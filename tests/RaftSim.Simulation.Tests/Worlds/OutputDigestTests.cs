@@ -24,11 +24,13 @@ public sealed class OutputDigestTests
         // UpgradeInfo.Start. Announcement.MayBeAlias is not sent.
         // RejectionReason only selects a text, and Committed and LastTerm follow from the hashed logs. Only the log has
         // RestoreStep.RaisesIndexes and KeepsRevocations. The cluster of a session passes only between a client and its server.
+        // So does GetRecordsRequest.IsCacheComplete.
         Assert.Equal(
             [
                 "Announcement.Committed", "Announcement.LastTerm", "Announcement.MayBeAlias", "Announcement.Rejection",
-                "Announcement.RejectionReason", "AutopilotExplanation.Problem",
-                "ErrorReply.Text", "PastAutopilotEvent.Text", "RaftMessage.Disk", "RestoreStep.KeepsRevocations",
+                "Announcement.RejectionReason", "AutopilotExplanation.Problem", "ErrorReply.Text",
+                "GetRecordsRequest.IsCacheComplete", "PastAutopilotEvent.Text", "RaftMessage.Disk",
+                "RestoreStep.KeepsRevocations",
                 "RestoreStep.RaisesIndexes", "ServerExplanation.HealthReason", "ServerExplanation.Outlook",
                 "ServerRequest.SessionCluster", "ServerStats.StalledFor", "SessionReply.Cluster", "UpgradeInfo.Start",
             ],

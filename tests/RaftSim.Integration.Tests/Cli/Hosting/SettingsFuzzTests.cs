@@ -27,13 +27,14 @@ public sealed class SettingsFuzzTests : IDisposable
 
     private static readonly Fuzz _fuzz = new(BytesPerByte: 500, FixedBytes: 2 << 20) { Count = 1_000, ErrorLengthMax = 1_500 };
 
-    // Each has a setting in each line.
+    // Each has a setting in each line. A server that is not ephemeral would need a data directory.
     private static readonly string[] _settings =
     [
         "name=s1\nephemeral=true\nrpc=127.0.0.1:4647\npeers=s1=127.0.0.1:4647,s2=[::1]:4657,s3=c.example:4667\nid=one",
         "name=s4\ndata-dir=data\nrpc=0.0.0.0:4647\nadvertise=d.example:4647\njoin=127.0.0.1:4647,[::1]:1\nengine=dotnext",
         "name=s1\nephemeral=true\nredundancy-zone=a\nupgrade-version=1.2.3\nredundancy-zones=a,b\nupgrade-versions=1.2,2",
-        .. KnownSettings.OfServer.Concat(KnownSettings.OfCluster).Where(static setting => setting.Property is not null)
+        .. KnownSettings.OfServer.Concat(KnownSettings.OfCluster)
+            .Where(static setting => setting.Property is { Name: not nameof(RaftServerOptions.Ephemeral) })
             .DistinctBy(static setting => setting.Name, StringComparer.Ordinal).Chunk(8)
             .Select(static some => string.Join('\n', some.Select(static one => $"{one.Name}={one.Default}"))),
     ];

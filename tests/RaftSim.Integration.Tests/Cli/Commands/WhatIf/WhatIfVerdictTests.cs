@@ -68,7 +68,7 @@ public sealed class WhatIfVerdictTests : IDisposable
 
     [Theory]
     [InlineData("for 9s;at 1s delay all 50ms;at 1s transfer s0 s1", "All servers stay healthy in 2 of 2 runs.")]
-    [InlineData("for 1200ms;at 1s stop s0", "A new leader has not checked the health yet at the end in 2 of 2 runs.")]
+    [InlineData("for 1200ms;at 1s kill s0", "A new leader has not checked the health yet at the end in 2 of 2 runs.")]
     public async Task A_health_that_is_not_checked_yet_does_not_count_as_unhealthy(string lines, string summary)
     {
         await _shell.WriteAsync($"leads s0;{lines}");
