@@ -284,12 +284,10 @@ internal sealed class ReplyValidity : IBuiltInChecker
             ServerErrorKind.NotReady => call.IsExpired && now.Role == RaftRole.Leader,
             ServerErrorKind.NotLeader => call.ForwardedIn is { } term && (now.Role != RaftRole.Leader || now.Term != term),
 
-            // An installed snapshot hides what was applied. After a retry, no rejection is definitive. A removed server
-            // acknowledges no command.
+            // An installed snapshot hides what was applied. After a retry, no rejection is definitive.
             ServerErrorKind.OutcomeUnknown => call.Kind.IsWrite && (call.IsExpired || now.Term != call.Before.Term
                 || now.LogStart != call.Before.LogStart || call.Request is ProposeRequest { Session: not null }
-                || (call.Server.Apply is { Machine: not (IDiskStateMachine or NoStateMachine) }
-                    && !now.Configuration.Contains(now.Self))),
+                || MayBeOutsideAtEntry(call)),
 
             // The limits on open sessions and waiting requests cannot be reached with fewer requests. Only tests limit
             // their bytes.
@@ -303,6 +301,11 @@ internal sealed class ReplyValidity : IBuiltInChecker
             _ => false,
         };
     }
+
+    // A server that undoes commands acknowledges none at which it is no member, even if it was admitted again since.
+    private static bool MayBeOutsideAtEntry(TrackedCall call) =>
+        call.Server.Apply is { Machine: not (IDiskStateMachine or NoStateMachine) }
+        && (!call.Status.Configuration.TryFind(call.Status.Self, out ConfiguredServer self) || self.AddedAt > call.Committed);
 
     private bool IsReplaying(TrackedCall call) =>
         call.Request is QueryRequest { Stale: true } or GetAutopilotConfigRequest { Stale: true }
