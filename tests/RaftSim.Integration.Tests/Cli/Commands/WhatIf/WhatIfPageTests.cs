@@ -33,7 +33,7 @@ public sealed partial class WhatIfPageTests : IDisposable
 
     // The runs of the first scenario are alike, so it has one table. In the second, the worst run has a table of its own.
     [Theory]
-    [InlineData("--stop leader --seeds 1..3", "The most common outcome", "the most common outcome")]
+    [InlineData("--stop follower --seeds 1..3", "The most common outcome", "the most common outcome")]
     [InlineData("--kill 1 --seeds 1..4", "The worst of 4 runs", "the worst run")]
     [Slow]
     public async Task The_timeline_shows_the_run_of_the_last_table(string arguments, string heading, string shown)
