@@ -26,7 +26,7 @@ public sealed class ServiceBugTests
     [InlineData(nameof(Bug.JobIgnoresCancellation), "after it was cancelled")]
     [InlineData(nameof(Bug.WrongResult), Illegal)]
     [InlineData(nameof(Bug.CheckThenAct), Illegal)]
-    [InlineData(nameof(Bug.StaleRead), Illegal, 2UL)]
+    [InlineData(nameof(Bug.StaleRead), Illegal, 3UL)]
     [InlineData(nameof(Bug.BlindRetry), Illegal)]
     [InlineData(nameof(Bug.RetryAfterTimeout), ".DelayResponse(")]
     [InlineData(nameof(Bug.RetryAfterCheck), Illegal)]
