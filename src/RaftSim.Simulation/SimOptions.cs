@@ -7,6 +7,9 @@ namespace RaftSim.Simulation;
 /// <summary>The configuration of a world. The defaults describe a fault-free world.</summary>
 public sealed record SimOptions
 {
+    /// <summary>The consensus engine of all servers. Default: <see cref="SimEngine.Builtin"/>.</summary>
+    public SimEngine Engine { get; init; } = SimEngine.Builtin;
+
     /// <summary>The initial network latency and message fault rates. Default: <see cref="LinkOptions.Calm"/>.</summary>
     internal LinkOptions Network { get; init; } = LinkOptions.Calm;
 
@@ -124,6 +127,7 @@ public sealed record SimOptions
     /// </summary>
     internal void Validate()
     {
+        ArgumentNullException.ThrowIfNull(Engine);
         Network.Validate();
         Disk.Validate();
         Workload?.Validate();

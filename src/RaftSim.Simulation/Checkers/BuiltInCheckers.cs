@@ -12,6 +12,8 @@ internal sealed class BuiltInCheckers(World world)
 {
     private readonly LastObservedIndex _lastObserved = new();
 
+    private bool IsBuiltIn => world.Options.Engine.IsBuiltIn;
+
     private CommitHistory History => world.Commits;
 
     private Linearizability Commands => field ??= new(History, _lastObserved) { KnowsResults = !world.HasUserMachine };
@@ -41,7 +43,7 @@ internal sealed class BuiltInCheckers(World world)
     public IChecker[] All()
     {
         ServerRegistry registry = new(server => ServerMetadata.Of(world.Servers[server]));
-        SettingsHistory settings = new(History, _lastObserved) { Codec = world.Configurations };
+        SettingsHistory settings = new(History, _lastObserved) { Codec = world.Configurations, ShowsUnlogged = !IsBuiltIn };
         return
         [
             registry, new SingleVotePerTerm(world.IsClone), .. Basic(), .. LogCheckers(), .. StateMachineCheckers(), settings,
@@ -54,8 +56,9 @@ internal sealed class BuiltInCheckers(World world)
 
     private IChecker[] LogCheckers() =>
     [
-        new LogMatching(), new LeaderCompleteness(History), new LeaderAppendOnly(), new CommittedOnQuorum(),
-        new ConfigurationSafety(world.Configurations.Decode), new RemovedStayOut(world), new MembersRemembered(world, History),
+        new LogMatching(), new LeaderCompleteness(History), new LeaderAppendOnly(), .. IfBuiltIn(new CommittedOnQuorum()),
+        new ConfigurationSafety(world.Configurations.Decode) { UsesLatest = IsBuiltIn },
+        new RemovedStayOut(world), new MembersRemembered(world, History),
     ];
 
     private IChecker[] StateMachineCheckers() =>
@@ -85,16 +88,20 @@ internal sealed class BuiltInCheckers(World world)
 
     private IChecker[] StepCheckers() =>
     [
-        new PromisesKept(), new ElectedByMajority(), new Refinement { IsClone = world.IsCloneAt },
-        new LeasePromises(ClockOf, LeasePromiseOf),
+        .. IfBuiltIn(
+            new PromisesKept(), new ElectedByMajority(), new Refinement { IsClone = world.IsCloneAt },
+            new LeasePromises(ClockOf, LeasePromiseOf)),
+        .. world.Options.Engine.NewCheckers(world),
     ];
 
     private IChecker[] LivenessCheckers() =>
     [
-        new ElectionsBegin(ClockOf, TimeoutOf) { AddressOf = world.AddressOf },
+        .. IfBuiltIn(new ElectionsBegin(ClockOf, TimeoutOf) { AddressOf = world.AddressOf }),
         new CallersAnswered(ClockOf, TimeoutOf, IsApplying),
-        new VoteLiveness(ClockOf, TimeoutOf, number => world.At(number).Options.ReadLease), new CommitLiveness(ClockOf),
-        new ResponseLiveness(ClockOf, TimeoutOf, CouldReply, IsRequestOverdue), new StepDownChecker(ClockOf, TimeoutOf),
+        .. IfBuiltIn(
+            new VoteLiveness(ClockOf, TimeoutOf, number => world.At(number).Options.ReadLease), new CommitLiveness(ClockOf)),
+        new ResponseLiveness(ClockOf, TimeoutOf, CouldReply, IsRequestOverdue),
+        .. IfBuiltIn(new StepDownChecker(ClockOf, TimeoutOf)),
         new Reconnections(world),
     ];
 
@@ -110,6 +117,8 @@ internal sealed class BuiltInCheckers(World world)
             records, new TokenAuthChecker(History, records), saves, new RestoreReplyChecker(world, History, saves),
         ];
     }
+
+    private IChecker[] IfBuiltIn(params IChecker[] checkers) => IsBuiltIn ? checkers : [];
 
     private ReplicaComparison NewReplicaComparison() => new(world, world.Commands, world.StateDirectories.Scratch);
 
@@ -162,7 +171,8 @@ internal sealed class BuiltInCheckers(World world)
 
     private MonoTime ClockOf(int server) => world.At(server).TimeAt(world.Now.Nanos);
 
-    private bool IsApplying(int server) => world.At(server).Node?.Raft?.Status is { } status && status.Applied < status.Commit;
+    private bool IsApplying(int server) =>
+        world.At(server).Node?.Consensus?.Status is { } status && status.Applied < status.Commit;
 
     private Duration? LeasePromiseOf(int server) =>
         world.At(server).Options is { ReadLease: true } options ? options.ElectionTimeout : null;

@@ -281,7 +281,7 @@ internal sealed class Disks(World world)
         server.CrashPoint = null;
         if (server.IsUp)
         {
-            world.Processes.Stop(server, WorldEvent.Crashed(server.Number, point.Loss));
+            world.Processes.Stop(server, StopKind.PowerLoss, WorldEvent.Crashed(server.Number, point.Loss));
         }
 
         Draw draw = Draw.Of(world.Seed, RandomStream.Disk).At(server.Number).At(server.Incarnation).At(DiskKey.CrashAtPoint);

@@ -6,9 +6,13 @@ namespace RaftSim.Simulation;
 /// <summary>The event loop: executes events sequentially, and stops at the first violation.</summary>
 internal sealed class SimEventLoop(World world)
 {
+    /// <summary>The invariant that no code of a server throws.</summary>
+    public const string NoExceptions = "no-exceptions";
+
     // Even hundreds of simultaneous requests cause only a few thousand events.
     private const int EventsPerInstantMax = 100_000;
 
+    private readonly SlotPool<(object Work, SimProcess? Process)> _work = new();
     private long _instant;
     private int _eventsAtInstant;
     private long _events;
@@ -72,6 +76,10 @@ internal sealed class SimEventLoop(World world)
         }
     }
 
+    /// <summary>Schedules the work of a process, or without one, an <see cref="Action"/> of the simulator.</summary>
+    public void Schedule(long time, object work, SimProcess? process = null) =>
+        world.Timeline.Schedule(time, SimEventKind.Work, slot: _work.Put((work, process)));
+
     public void Submit(SimServer server, in ServerInput input) => Submit(server, new ReadOnlySpan<ServerInput>(in input));
 
     /// <summary>Passes inputs to a server for one step, now or when it is no longer busy.</summary>
@@ -112,7 +120,14 @@ internal sealed class SimEventLoop(World world)
         world.Observer.ObserveInputs(server, inputs);
         try
         {
-            server.Node!.Handle(inputs, server.TimeAt(world.Timeline.Now));
+            if (server.Engine is { } engine)
+            {
+                engine.Step(server.Node!, inputs, server.TimeAt(world.Timeline.Now));
+            }
+            else
+            {
+                server.Node!.Handle(inputs, server.TimeAt(world.Timeline.Now));
+            }
         }
         catch (Exception exception)
             when (exception is not (ViolationException or SimulationFailedException or OutOfMemoryException))
@@ -232,12 +247,29 @@ internal sealed class SimEventLoop(World world)
             case SimEventKind.ClientTimer:
                 world.Clients.Run(next.Slot);
                 break;
+            case SimEventKind.Work:
+                RunWork(next);
+                break;
             case SimEventKind.Job:
                 world.Jobs!.Next();
                 break;
             case SimEventKind.Workload or SimEventKind.Fault or SimEventKind.FaultEnd:
                 world.Listeners.EventDue?.Invoke(next);
                 break;
+        }
+    }
+
+    private void RunWork(in SimEvent next)
+    {
+        Record(next, 0);
+        (object work, SimProcess? process) = _work.Take(next.Slot);
+        if (process is null)
+        {
+            ((Action)work)();
+        }
+        else
+        {
+            process.Run(work);
         }
     }
 
@@ -285,7 +317,7 @@ internal sealed class SimEventLoop(World world)
     }
 
     private static ViolationException ToViolation(SimServer server, Exception exception) =>
-        new("no-exceptions", $"server {server.Number} threw {exception}");
+        new(NoExceptions, $"server {server.Number} threw {exception}");
 
     private void Resume(SimServer server, in SimEvent next)
     {
@@ -297,8 +329,12 @@ internal sealed class SimEventLoop(World world)
         }
 
         Record(next, (ulong)server.InboxCount);
-        Step(server, server.Inbox);
-        server.ClearInbox();
+        server.Engine?.Process.Resume();
+        if (server.IsUp && server.Incarnation == next.Incarnation)
+        {
+            Step(server, server.Inbox);
+            server.ClearInbox();
+        }
     }
 
     private void HandleDeadline(SimServer server, in SimEvent next)

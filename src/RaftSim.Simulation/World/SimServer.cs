@@ -88,6 +88,9 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     /// <summary>The running server; <see langword="null"/> while it is down.</summary>
     public ServerNode? Node { get; set; }
 
+    /// <summary>The engine of the latest incarnation, up or down; <see langword="null"/> for the built-in one.</summary>
+    public IEngineHost? Engine { get; set; }
+
     public SimClock Clock
     {
         get;

@@ -194,7 +194,7 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
     // Records a server's actual stats at the time it reports them, regardless of the reported values.
     private void RecordStats(SimServer server, MonoTime now)
     {
-        RaftStatus status = server.Node!.Raft!.Status;
+        RaftStatus status = server.Node!.Consensus!.Status;
         Duration contact = status.Role == RaftRole.Leader ? Duration.Zero : (now - status.LeaderContact) ?? new Duration(-1);
         RecordStats(
             status.Self,

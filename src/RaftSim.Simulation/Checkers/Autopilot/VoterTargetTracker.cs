@@ -79,8 +79,10 @@ internal sealed class VoterTargetTracker(ServerRegistry registry)
             bounds with { Min = Math.Max(min, isSteadyState ? now.VoterCount : 0) };
     }
 
-    private static (LogIndex, Term) KeyOf(in RaftStatus status, ReplicaLog log) =>
-        (status.ConfigurationIndex, log.TermAt(status.ConfigurationIndex));
+    // A leader on DotNext reserves the index before it appends the entry.
+    private static (LogIndex, Term) KeyOf(in RaftStatus status, ReplicaLog log) => (
+        status.ConfigurationIndex,
+        status.ConfigurationIndex > log.LastIndex ? status.Term : log.TermAt(status.ConfigurationIndex));
 
     private static int AbsentVoters(Configuration configuration) => configuration.Absent.Count(static one => one.IsMissed);
 

@@ -72,7 +72,7 @@ internal sealed class GracefulShutdown(
         // A server that records its stop serves nothing more.
         shutdown.IsRecording = server.Node!.IsRecordingStop;
         isStopping |= shutdown.IsRecording;
-        RaftStatus status = server.Node.Raft?.Status ?? SharedStatus.Unknown.Value;
+        RaftStatus status = server.Node.Consensus?.Status ?? SharedStatus.Unknown.Value;
         bool leads = status.Role == RaftRole.Leader;
         if (leads && shutdown.LeaderTerm != status.Term)
         {

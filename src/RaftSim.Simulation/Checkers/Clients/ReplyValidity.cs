@@ -126,7 +126,7 @@ internal sealed class ReplyValidity : IBuiltInChecker
             throw _violation;
         }
 
-        _firstLogEnds[server.Number] ??= server.Node?.Raft?.Status.LastIndex;
+        _firstLogEnds[server.Number] ??= server.Node?.Consensus?.Status.LastIndex;
         _shutdown.AfterStep(server);
     }
 

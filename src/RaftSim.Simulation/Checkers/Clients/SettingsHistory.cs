@@ -37,6 +37,9 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex o
     /// <inheritdoc/>
     public string Name => "settings-history";
 
+    /// <summary>Whether a server may show a configuration before it is in a log: DotNext's leader reserves its index.</summary>
+    public bool ShowsUnlogged { get; init; }
+
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
@@ -114,6 +117,11 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex o
             {
                 _loggedConfigs.Add((index, Fingerprint(Codec.Decode(entry.Payload))), true);
             }
+        }
+
+        if (ShowsUnlogged && observation.Now.ConfigurationIndex > log.LastIndex)
+        {
+            _loggedConfigs.Add((observation.Now.ConfigurationIndex, Fingerprint(observation.Now.Configuration)), true);
         }
 
         while (_replayed < history.Last)

@@ -35,7 +35,7 @@ internal sealed class TrackedCall(IReadOnlyWorld world, SimServer server, Server
     public ref readonly RaftStatus Before => ref _before.Value;
 
     /// <summary>The server's status at this moment, which may be in the middle of a step.</summary>
-    public RaftStatus Status => server.Node?.Raft?.Status ?? SharedStatus.Unknown.Value;
+    public RaftStatus Status => server.Node?.Consensus?.Status ?? SharedStatus.Unknown.Value;
 
     public MonoTime Now => server.TimeAt(world.Now.Nanos);
 

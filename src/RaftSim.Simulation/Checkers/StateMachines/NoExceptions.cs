@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Checkers;
 internal sealed class NoExceptions : IBuiltInChecker
 {
     /// <inheritdoc/>
-    public string Name => MachineReplica.ExceptionInvariantName;
+    public string Name => SimEventLoop.NoExceptions;
 
     /// <inheritdoc/>
     public void Subscribe(WorldListeners listeners) => listeners.ApplyThrew +=

@@ -25,7 +25,7 @@ internal sealed class SameBuiltInState(IReadOnlyWorld world) : IBuiltInChecker
                 continue;
             }
 
-            LogIndex emitted = node.Raft!.Status.HandedOut;
+            LogIndex emitted = node.Consensus!.Status.HandedOut;
             string state = $"{node.State.Autopilot} of {node.State.CreateIndex} and {node.State.ModifyIndex} at "
                 + $"{node.State.SessionTime}";
             if (states.TryAdd(emitted, (server.Number, state)))

@@ -151,19 +151,9 @@ public sealed partial class SimNetwork
 
     private bool TryDrop(Link link, in Envelope envelope, Draw draw)
     {
-        if (TryDropAtCut(link, envelope))
+        if (TryDropAtCut(link, envelope) || TryDropBulk(link, envelope) || TryDropInBurst(link, envelope, draw))
         {
             return true;
-        }
-
-        if (link.IsBulkStalled && envelope.Lane == Lane.Bulk)
-        {
-            return RecordLoss(link, envelope, "the link blocks bulk traffic", ref link.BulkEffect);
-        }
-
-        if (draw.PerMille(MessageKey.IsInBurst, BurstLossPerMille))
-        {
-            return RecordLoss(link, envelope, "a burst of packet loss", ref _burstEffect);
         }
 
         bool isDropped =
@@ -176,6 +166,13 @@ public sealed partial class SimNetwork
 
         return isDropped;
     }
+
+    private bool TryDropBulk(Link link, in Envelope envelope) => link.IsBulkStalled && envelope.Lane == Lane.Bulk
+        && RecordLoss(link, envelope, "the link blocks bulk traffic", ref link.BulkEffect);
+
+    private bool TryDropInBurst(Link link, in Envelope envelope, Draw draw) =>
+        draw.PerMille(MessageKey.IsInBurst, BurstLossPerMille)
+        && RecordLoss(link, envelope, "a burst of packet loss", ref _burstEffect);
 
     private bool TryDropByRule(Link link, in Envelope envelope, out Duration extraDelay)
     {
@@ -290,6 +287,11 @@ public sealed partial class SimNetwork
         }
 
         int size = bytes is null ? EstimateSize(envelope) : SizeWithoutStrings(envelope, bytes);
+        return ReserveBandwidth(link, size, bytesPerSecond);
+    }
+
+    private long ReserveBandwidth(Link link, int size, int bytesPerSecond)
+    {
         long transmitNanos = size * Duration.Seconds(1).Nanos / bytesPerSecond;
         link.FreeAt = Math.Max(link.FreeAt, _timeline.Now) + transmitNanos;
         return link.FreeAt;
@@ -368,6 +370,9 @@ public sealed partial class SimNetwork
         // If set, the connection breaks with the next message.
         public Action? ArmedReset { get; set; }
 
+        // If set, the stream that carries a later byte ends there.
+        public int? BytesBeforeCut { get; set; }
+
         public long[] LastArrival { get; } = new long[3];
 
         public void SetBandwidth(int? bytesPerSecond, Action? onEffect)
@@ -408,6 +413,7 @@ public sealed partial class SimNetwork
             SlowEffect = default;
             BandwidthEffect = default;
             ArmedReset = null;
+            BytesBeforeCut = null;
             IsBlocked = false;
             IsBulkStalled = false;
             Cuts = 0;

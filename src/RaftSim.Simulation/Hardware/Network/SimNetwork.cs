@@ -481,7 +481,7 @@ public sealed partial class SimNetwork
     }
 
     // The draw keys of one message.
-    private static class MessageKey
+    private class MessageKey
     {
         public const ushort IsDropped = 1;
         public const ushort IsLossReported = 2;

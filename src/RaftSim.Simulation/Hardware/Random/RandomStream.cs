@@ -19,6 +19,7 @@ internal enum RandomStream : byte
     Scenario = 14,
     ConnectionRefusal = 15,
     Nomad = 16,
+    Process = 17,
     Host = 30,
     RequestBurst = 31,
     MachineUpgrade = 50,

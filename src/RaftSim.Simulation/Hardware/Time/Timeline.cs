@@ -43,6 +43,9 @@ internal enum SimEventKind : byte
 
     /// <summary>A timer of a client or of a server's host; the slot holds its action.</summary>
     ClientTimer = 12,
+
+    /// <summary>A work item or timer of a process, or a segment of a stream; the slot holds it.</summary>
+    Work = 13,
 }
 
 /// <summary>A future event.</summary>

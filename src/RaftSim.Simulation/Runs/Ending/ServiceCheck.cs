@@ -50,7 +50,7 @@ internal abstract class ServiceCheck(World world) : IChecker
         && status.Configuration.Servers.Length == Members.Length
         && Array.TrueForAll(Members, server => world.At(server).IsObserved && world.Status(server).Leader == status.Self
             && status.Configuration.Contains(world.Status(server).Self)
-            && world.Node(server).Raft!.Status.Applied == status.LastIndex);
+            && world.Node(server).Consensus!.Status.Applied == status.LastIndex);
 
     protected TallyServices ServicesOf(int server) => TallyServices.Of(world.StateMachine(server))!;
 

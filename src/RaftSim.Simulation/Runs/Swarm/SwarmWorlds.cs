@@ -40,6 +40,7 @@ internal static class SwarmWorlds
         bool hasSkew = kinds.Contains(FaultKind.Skew) && Has(SwarmTraits.Clocks);
         bool isLowLatency = draw.PerMille(SwarmKey.IsLowLatency, 400) || !Has(SwarmTraits.Distance);
         int latencyScale = isLowLatency ? 1 : 2 << draw.Below(SwarmKey.LatencyScale, 8);
+        bool isBuiltIn = true;
         SimOptions options = new()
         {
             SendsRareRequests = true,
@@ -59,6 +60,7 @@ internal static class SwarmWorlds
         Workload workload = DrawWorkload(draw, plan, disabled, hasLeases);
         options = DrawMachines(options, draw, disabled);
         SimOptions adjusted = adjust(options);
+        isBuiltIn = adjusted.Engine.IsBuiltIn;
         bool isCustom = adjusted.StateMachine != options.StateMachine;
         SimOptions limited = Has(SwarmTraits.Limits) ? WithStateLimits(adjusted, draw, isCustom) : adjusted;
         if (Has(SwarmTraits.Limits) && adjusted.Workload is null && workload.KeysPerMille > 0)
@@ -77,14 +79,16 @@ internal static class SwarmWorlds
         bool Has(SwarmTraits trait) => (disabled & trait) == SwarmTraits.None;
 
         // The bound is exactly the maximum drift of the clocks, so that leases are tested at their limit.
-        ServerOptions Configure(ServerOptions options)
+        // It runs when the engine is known. Only the built-in one has leases, and several appends in flight.
+        ServerOptions Configure(ServerOptions defaults)
         {
-            options = DrawSettings(options, draw, disabled);
+            ServerOptions options = DrawSettings(defaults, draw, disabled);
             return options with
             {
                 // A server with a fixed ID keeps it after its disk is wiped.
                 Id = draw.PerMille(SwarmKey.HasFixedIds, 500) && Has(SwarmTraits.Ids) ? new ServerId(options.Name) : options.Id,
-                ReadLease = hasLeases && Has(SwarmTraits.Leases),
+                ReadLease = hasLeases && Has(SwarmTraits.Leases) && isBuiltIn,
+                InflightAppendsMax = (isBuiltIn ? options : defaults).InflightAppendsMax,
                 ClockDriftPpmMax = driftPpmMax,
             };
         }

@@ -40,7 +40,7 @@ internal sealed class Observer(World world)
     // Returns false if nothing has changed since the last observation, or if the server has not started.
     public bool TryObserve(SimServer server)
     {
-        if (server.Node is not { IsStarted: true, Raft: { } raft } node
+        if (server.Node is not { IsStarted: true, Consensus: IObservedLog raft } node
             || (server.IsObserved && !raft.HasChangedSince(server.Status)))
         {
             return false;
@@ -69,7 +69,7 @@ internal sealed class Observer(World world)
 
     // Not inlined, because its large locals would then be cleared in every step.
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private void Observe(SimServer server, ServerNode node, RaftNode raft)
+    private void Observe(SimServer server, ServerNode node, IObservedLog raft)
     {
         SharedStatus last = server.IsObserved ? server.LastStatus : SharedStatus.Unknown;
         SharedStatus current = new(raft.Status);
@@ -132,7 +132,7 @@ internal sealed class Observer(World world)
     // Checks the whole log, entry by entry, because observations track only what changed at its end.
     private static void Audit(SimServer server)
     {
-        LogIndex mismatch = server.Log.Audit(server.Node!.Raft!, server.Status);
+        LogIndex mismatch = server.Log.Audit((IObservedLog)server.Node!.Consensus!, server.Status);
         if (mismatch <= server.Status.LastIndex)
         {
             throw new ViolationException(

@@ -54,7 +54,7 @@ public sealed class ReplicaLog
     /// change at the end, so this looks backwards for the last entry that is still the same; <see cref="Audit"/> does not rely on
     /// that.
     /// </summary>
-    internal LogIndex SyncFrom(RaftNode node, in RaftStatus now, CommitHistory history)
+    internal LogIndex SyncFrom(IObservedLog node, in RaftStatus now, CommitHistory history)
     {
         LogPosition start = now.LogStart;
         LogIndex same = LogIndex.Min(now.LastIndex, LastIndex);
@@ -83,7 +83,7 @@ public sealed class ReplicaLog
     }
 
     /// <summary>Compares every entry; returns the first index that differs, or the index after the last entry.</summary>
-    internal LogIndex Audit(RaftNode node, in RaftStatus now)
+    internal LogIndex Audit(IObservedLog node, in RaftStatus now)
     {
         LogIndex index = now.LogStart.Index;
         if (index > LastIndex || TermAt(index) != now.LogStart.Term)
@@ -107,11 +107,11 @@ public sealed class ReplicaLog
         && (left.Payload.Equals(right.Payload) || left.Payload.Span.SequenceEqual(right.Payload.Span));
 
     // The content of an entry that is only on the disk is compared when the server sends or applies it.
-    private bool IsSameAt(RaftNode node, LogIndex index) =>
+    private bool IsSameAt(IObservedLog node, LogIndex index) =>
         index > node.UnloadedThrough ? IsSame(node.EntryAt(index), At(index).Entry) : node.TermAt(index) == TermAt(index);
 
     // A server that has restarted may not load its log. Some server had each of its entries in memory before.
-    private LogEntry NextOf(RaftNode node, ServerId server)
+    private LogEntry NextOf(IObservedLog node, ServerId server)
     {
         LogIndex index = LastIndex.Next;
         if (index > node.UnloadedThrough)

@@ -78,6 +78,18 @@ internal sealed class RecordedMessages(RunRecord record) : IMessageRecorder
     }
 
     /// <inheritdoc/>
+    public Action<bool> RecordStreamed(int from, int to, in Envelope envelope)
+    {
+        RecordedMessage? message = Add(from, to, envelope, MessageOutcome.InFlight);
+        return isReceived =>
+        {
+            message?.End = record.Now;
+            message?.Outcome = isReceived ? MessageOutcome.Arrived : MessageOutcome.Lost;
+            message?.Reason = isReceived ? "" : "is lost: its connection has ended";
+        };
+    }
+
+    /// <inheritdoc/>
     public void BeginDelivery(int slot)
     {
         _isDelivering = true;

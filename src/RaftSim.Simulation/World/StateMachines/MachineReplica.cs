@@ -7,9 +7,6 @@ namespace RaftSim.Simulation;
 /// <summary>A standalone state machine replica that belongs to no server, but is run in the same way as theirs.</summary>
 internal sealed class MachineReplica(IStateMachine machine)
 {
-    /// <summary>The invariant that no state machine throws.</summary>
-    public const string ExceptionInvariantName = "no-exceptions";
-
     private const int ChunkBytes = 256;
 
     private readonly StateMachineRunner _runner = SimApplyStage.RunnerOf(new SessionMachine(machine));
@@ -27,7 +24,7 @@ internal sealed class MachineReplica(IStateMachine machine)
 
     /// <summary>Returns the violation for a state machine that has thrown in Apply.</summary>
     public static ViolationException Threw(string subject, in AppliedEntry entry, Exception cause) => new(
-        ExceptionInvariantName,
+        SimEventLoop.NoExceptions,
         $"{subject} threw when it applied the command {ByteFormatter.Of(entry.Payload.Span)} at index {entry.Index}: {cause}");
 
     /// <summary>Applies an entry; returns the result.</summary>

@@ -108,9 +108,12 @@ internal sealed class Tracer(World world)
         }
     }
 
-    public static string NameOf(in Envelope envelope) => envelope.Message.Kind == ServerMessageKind.Raft
-        ? envelope.Message.Raft.Kind.ToString()
-        : envelope.Message.Kind.ToString();
+    public static string NameOf(in Envelope envelope) => envelope.Message switch
+    {
+        { Kind: not ServerMessageKind.Raft and var kind } => kind.ToString(),
+        { Raft.Kind: RaftMessageKind.None } => "a segment",
+        { Raft.Kind: var kind } => kind.ToString(),
+    };
 
     public static string Summarize(ServerRequest request) => request switch
     {

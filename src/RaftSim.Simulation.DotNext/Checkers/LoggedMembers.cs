@@ -1,0 +1,93 @@
+using RaftSim.DotNext;
+using RaftSim.Raft;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation.DotNext;
+
+/// <summary>
+/// Follows the member lists and configurations in each server's log, and tells by which members it may count a majority. It
+/// checks how they follow each other: see <see cref="MembershipChanges"/>.
+/// </summary>
+internal sealed class LoggedMembers : IChecker
+{
+    private readonly PerServer<List<Change>> _changes = new(static _ => []);
+    private readonly Dictionary<string, DiskId> _disks = new(StringComparer.Ordinal);
+    private DiskId[] _initial = [];
+
+    public string Name => "members-change-singly";
+
+    public bool? HasJudged { get; private set; } = false;
+
+    public void Stopped(int server) => _changes[server].Clear();
+
+    public void Observe(in ServerObservation observation)
+    {
+        // The initial configuration is in no log until the first leader appends it.
+        if (_initial.Length == 0)
+        {
+            _initial = VotersOf(observation.Now.Configuration);
+        }
+
+        List<Change> changes = _changes[observation.Server];
+        while (changes.Count > 0 && changes[^1].Index >= observation.ChangedFrom)
+        {
+            changes.RemoveAt(changes.Count - 1);
+        }
+
+        for (LogIndex index = observation.ChangedFrom; index <= observation.Log.LastIndex; index = index.Next)
+        {
+            LogEntry entry = observation.Log.EntryAt(index);
+            if (entry.Kind == EntryKind.Configuration)
+            {
+                foreach ((string name, ConfiguredServer server) in NamedConfiguration.Decode(entry.Payload).Servers)
+                {
+                    _disks[name] = server.Disk;
+                }
+
+                changes.Add(new(index, Members: null));
+            }
+            else if (EntryKinds.IsMemberList(entry))
+            {
+                DiskId[] members = [.. MemberList.Decode(entry.Payload).Names.Select(name => _disks[name])];
+                RequireSingleChange(observation.Server, index, members);
+                changes.Add(new(index, members));
+            }
+        }
+    }
+
+    /// <summary>
+    /// Returns the members by which a server may count a majority for an index: the last list up to there, and the list before
+    /// it unless a later entry proves that the last one is committed.
+    /// </summary>
+    public IEnumerable<DiskId[]> Candidates(int server, LogIndex index)
+    {
+        List<Change> changes = _changes[server];
+        int last = changes.FindLastIndex(change => change.Index <= index);
+        yield return ListAt(changes, last);
+        if (last >= 0 && changes[last].Members is not null)
+        {
+            yield return ListAt(changes, last - 1);
+        }
+    }
+
+    private static DiskId[] VotersOf(Configuration configuration) =>
+        [.. configuration.Members.Where(static one => one.Suffrage == Suffrage.Voter).Select(static one => one.Disk)];
+
+    private DiskId[] ListAt(List<Change> changes, int last) =>
+        changes.Take(last + 1).LastOrDefault(static change => change.Members is not null).Members ?? _initial;
+
+    private void RequireSingleChange(int server, LogIndex index, DiskId[] members)
+    {
+        DiskId[] before = ListAt(_changes[server], _changes[server].Count - 1);
+        int difference = members.Except(before).Count() + before.Except(members).Count();
+        HasJudged |= difference > 0;
+        if (difference > 1)
+        {
+            throw new ViolationException(
+                Name, $"the member list at index {index} of server {server} differs from the previous one in {difference} servers");
+        }
+    }
+
+    // A member list, or without one, a configuration.
+    private readonly record struct Change(LogIndex Index, DiskId[]? Members);
+}

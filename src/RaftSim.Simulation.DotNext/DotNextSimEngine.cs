@@ -1,0 +1,28 @@
+using RaftSim.DotNext;
+using RaftSim.Runtime;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation.DotNext;
+
+/// <summary>Runs simulated servers on a copy of <see cref="DotNextEngine"/> whose clocks and threads are the world's.</summary>
+internal sealed class DotNextSimEngine : SimEngine
+{
+    private readonly Lazy<IRaftEngine> _rewritten = new(static () =>
+    {
+        RuntimeInternals.RequireSupported();
+        return (IRaftEngine)Activator.CreateInstance(RewritingContext.LoadCopyOf(typeof(DotNextEngine)))!;
+    });
+
+    public override string Name => DotNextEngine.EngineName;
+
+    internal override IReadOnlyList<string> Problems(ServerOptions options) => DotNextEngine.ProblemsOf(options);
+
+    internal override IEngineHost Open(World world, SimServer server) => new EngineHost(world, server, _rewritten.Value);
+
+    internal override IChecker[] NewCheckers(IReadOnlyWorld world)
+    {
+        LoggedMembers members = new();
+        return [members, new ElectedByMembers(world, members), new CommittedOnMembers(members), new DurableResponses(world)];
+    }
+}

@@ -1,0 +1,39 @@
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// The consensus engine of a world's servers. The package RaftSim.Simulation.DotNext adds <c>SimEngine.DotNext</c>.
+/// </summary>
+public abstract class SimEngine
+{
+    internal SimEngine()
+    {
+    }
+
+    /// <summary>The built-in engine, which is the default.</summary>
+    public static SimEngine Builtin { get; } = new BuiltInEngine();
+
+    /// <summary>The engine's name, as for <c>--engine</c>.</summary>
+    public abstract string Name { get; }
+
+    internal bool IsBuiltIn => this is BuiltInEngine;
+
+    /// <inheritdoc/>
+    public sealed override string ToString() => Name;
+
+    /// <summary>Returns one line for each setting that the engine does not support.</summary>
+    internal virtual IReadOnlyList<string> Problems(ServerOptions options) => [];
+
+    /// <summary>Opens the engine for a starting server; <see langword="null"/> if the server has it built in.</summary>
+    internal virtual IEngineHost? Open(World world, SimServer server) => null;
+
+    /// <summary>Returns the counterparts of the checkers that need the built-in engine's messages or majorities.</summary>
+    internal virtual IChecker[] NewCheckers(IReadOnlyWorld world) => [];
+
+    private sealed class BuiltInEngine : SimEngine
+    {
+        public override string Name => "builtin";
+    }
+}

@@ -1,0 +1,226 @@
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// The thread pool, timers and random numbers of one incarnation of a server. Each work item is an event of the world, after a
+/// random delay, so the seed decides their order. A work item is never interrupted.
+/// </summary>
+internal sealed class SimProcess
+{
+    /// <summary>The invariant that all work of a process is an event of its world.</summary>
+    public const string StaysInSimulation = "stays-in-simulation";
+
+    private static readonly Duration _usualDelay = Duration.Microseconds(20);
+    private static readonly Duration _lateDelay = Duration.Milliseconds(3);
+    private static readonly AsyncLocal<SimProcess?> _flow = new(DetectEscape);
+
+    [ThreadStatic]
+    private static SimProcess? _current;
+
+    private readonly World _world;
+    private readonly SimServer _server;
+    private readonly int _incarnation;
+    private readonly SimClock _clock;
+    private readonly Draw _draw;
+    private readonly int _latePerMille;
+    private readonly RuntimeInternals.WorkQueue _queue;
+    private readonly ExecutionContext _context;
+    private readonly Queue<Action> _deferred = new();
+    private readonly List<object> _paused = [];
+    private ulong _draws;
+    private volatile ViolationException? _violation;
+
+    public SimProcess(World world, SimServer server)
+    {
+        RuntimeInternals.RequireSupported();
+        _world = world;
+        _server = server;
+        _incarnation = server.Incarnation;
+        _clock = server.Clock;
+        _draw = Draw.Of(world.Seed, RandomStream.Process).At(server.Number).At(server.Incarnation);
+        _latePerMille = _draw.Below(ProcessKey.Load, 3) switch { 0 => 0, 1 => 5, _ => 50 };
+        _queue = new();
+        _context = NewContext();
+        Random = new(_draw.Below(ProcessKey.RandomSeed, int.MaxValue));
+        Time = new SimTimeProvider(this);
+    }
+
+    /// <summary>The process whose code is running.</summary>
+    public static SimProcess Current =>
+        _current ?? throw new InvalidOperationException("simulated code runs outside its simulation");
+
+    public Random Random { get; }
+
+    public TimeProvider Time { get; }
+
+    /// <summary>Whether the process has ended, so that none of its code runs again.</summary>
+    public bool HasEnded { get; private set; }
+
+    /// <summary>The monotonic clock.</summary>
+    public MonoTime Now => _clock.At(_world.Timeline.Now);
+
+    public WallTime WallClock => _server.WallClockOrigin + new Duration(Now.Nanos);
+
+    // A pause that ends early resets only the second time. A process that is still stopping ignores the pauses of the next one.
+    private bool IsPaused =>
+        Math.Min(_server.PausedUntil, _server.BusyUntil) > _world.Timeline.Now && _server.Incarnation == _incarnation;
+
+    public Draw NextDraw() => _draw.At(++_draws);
+
+    /// <summary>Drops all work. No continuation, timer or <see langword="finally"/> block runs after this.</summary>
+    public void End() => HasEnded = true;
+
+    /// <summary>Fails the world once the running code has returned, because that code may catch any exception.</summary>
+    public ViolationException Fail(string invariant, string problem) =>
+        _violation ??= new(invariant, $"server {_server.Number} {problem}");
+
+    /// <summary>Queues code.</summary>
+    public void Post(Action action) => PostItem(action);
+
+    /// <summary>Queues an <see cref="Action"/>, or a work item of the thread pool.</summary>
+    public void PostItem(object work)
+    {
+        Draw draw = NextDraw();
+        Duration delay = draw.Around(WorkKey.Delay, draw.PerMille(WorkKey.IsLate, _latePerMille) ? _lateDelay : _usualDelay);
+        _world.Loop.Schedule(_world.Timeline.Now + delay.Nanos, work, this);
+    }
+
+    /// <summary>Calls the simulator, outside this process, at a time of its clock.</summary>
+    public void CallAt(MonoTime time, Action action) => _world.Loop.Schedule(_clock.SimTimeOf(time), action);
+
+    /// <summary>Calls the simulator, outside this process, as soon as the running code has returned.</summary>
+    public void Defer(Action action) => _deferred.Enqueue(action);
+
+    /// <summary>Runs what <see cref="PostItem"/> takes: now, or after a pause.</summary>
+    public void Run(object work)
+    {
+        if (HasEnded)
+        {
+            return;
+        }
+
+        if (IsPaused)
+        {
+            _paused.Add(work);
+            _world.Loop.ScheduleResume(_server);
+            return;
+        }
+
+        using Scope scope = Enter();
+        try
+        {
+            if (work is Action action)
+            {
+                action();
+            }
+            else
+            {
+                RuntimeInternals.Execute(work);
+            }
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            Fail(SimEventLoop.NoExceptions, $"threw {exception}");
+        }
+    }
+
+    /// <summary>Continues after a pause. Some of the work that has waited runs before the server's loop does.</summary>
+    public void Resume()
+    {
+        object[] waiting = [.. _paused];
+        _paused.Clear();
+        foreach (object work in waiting)
+        {
+            if (NextDraw().PerMille(WorkKey.PrecedesLoop, 300))
+            {
+                Run(work);
+            }
+            else
+            {
+                PostItem(work);
+            }
+        }
+    }
+
+    /// <summary>Makes this the current process, until the result is disposed.</summary>
+    public Scope Enter() => new(this);
+
+    // The context flows with every await. If it arrives where this process is not running, the code has left the simulation.
+    private static void DetectEscape(AsyncLocalValueChangedArgs<SimProcess?> change)
+    {
+        if (change is { ThreadContextChanged: true, CurrentValue: { } process } && process != _current)
+        {
+            process.Fail(StaysInSimulation, $"has left the simulation for another thread:\n{Environment.StackTrace}");
+        }
+    }
+
+    private ExecutionContext NewContext()
+    {
+        ExecutionContext outer = ExecutionContext.Capture()!;
+        _flow.Value = this;
+        ExecutionContext own = ExecutionContext.Capture()!;
+        ExecutionContext.Restore(outer);
+        return own;
+    }
+
+    private void Leave()
+    {
+        while (_queue.Take() is { } item)
+        {
+            PostItem(item);
+        }
+
+        if (_violation is { } violation)
+        {
+            throw violation;
+        }
+
+        while (_deferred.TryDequeue(out Action? action))
+        {
+            action();
+        }
+    }
+
+    /// <summary>The time in which a thread runs the code of a process.</summary>
+    internal readonly ref struct Scope
+    {
+        private readonly SimProcess _process;
+        private readonly SimProcess? _outerProcess = _current;
+        private readonly ExecutionContext _outerContext = ExecutionContext.Capture()!;
+        private readonly SynchronizationContext? _outerSynchronization = SynchronizationContext.Current;
+        private readonly RuntimeInternals.ThreadSettings _outerSettings;
+
+        // Without a synchronization context, continuations run inline where they would in production.
+        public Scope(SimProcess process)
+        {
+            _process = process;
+            _current = process;
+            _outerSettings = process._queue.Attach();
+            SynchronizationContext.SetSynchronizationContext(null);
+            ExecutionContext.Restore(process._context);
+        }
+
+        public void Dispose()
+        {
+            _current = _outerProcess;
+            _outerSettings.Restore();
+            SynchronizationContext.SetSynchronizationContext(_outerSynchronization);
+            ExecutionContext.Restore(_outerContext);
+            _process.Leave();
+        }
+    }
+
+    private static class ProcessKey
+    {
+        public const ushort Load = 1;
+        public const ushort RandomSeed = 2;
+    }
+
+    private static class WorkKey
+    {
+        public const ushort Delay = 1;
+        public const ushort IsLate = 2;
+        public const ushort PrecedesLoop = 3;
+    }
+}
