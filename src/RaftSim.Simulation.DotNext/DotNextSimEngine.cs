@@ -23,6 +23,10 @@ internal sealed class DotNextSimEngine : SimEngine
     internal override IChecker[] NewCheckers(IReadOnlyWorld world)
     {
         LoggedMembers members = new();
-        return [members, new ElectedByMembers(world, members), new CommittedOnMembers(members), new DurableResponses(world)];
+        return
+        [
+            members, new ElectedByMembers(world, members), new CommittedOnMembers(members), new DurableResponses(world),
+            new LeadersStepDown(world, members),
+        ];
     }
 }

@@ -1,4 +1,3 @@
-using RaftSim.Raft;
 using RaftSim.Runtime;
 
 namespace RaftSim.Simulation.DotNext;
@@ -13,8 +12,9 @@ internal sealed class SimStream : AsyncByteStream
     private readonly SegmentSender _sender;
     private readonly Queue<Segment> _received = new();
     private readonly int _window;
-    private readonly Action _signal;
-    private TaskCompletionSource? _changed;
+    private readonly SocketOperation _read;
+    private readonly SocketOperation _write;
+    private Memory<byte> _buffer;
     private int _unacknowledged;
     private bool _isConnected;
     private bool _hasEnded;
@@ -30,7 +30,8 @@ internal sealed class SimStream : AsyncByteStream
         Draw draw = Process.NextDraw();
         _window = draw.PerMille(StreamKey.HasSmallWindow, 250) ? 4 << 10 : 64 << 10;
         _sender = new(this, splitsPerMille: draw.PerMille(StreamKey.Splits, 200) ? 200 : 0);
-        _signal = Signal;
+        _read = new(Process, FindError, TryRead);
+        _write = new(Process, FindError, () => _isConnected && _unacknowledged < _window ? _window - _unacknowledged : null);
     }
 
     public SimSockets Sockets { get; }
@@ -54,48 +55,21 @@ internal sealed class SimStream : AsyncByteStream
     public async Task ConnectAsync(CancellationToken token)
     {
         Process.Defer(() => _sender.Send(SegmentKind.Connect));
-        while (!_isConnected)
-        {
-            await WaitAsync(token).ConfigureAwait(false);
-        }
+        await _write.Start(token).ConfigureAwait(false);
     }
 
-    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        ThrowIfUnusable(cancellationToken);
-        while (_received.Count == 0 && !_hasEnded)
-        {
-            await WaitAsync(cancellationToken).ConfigureAwait(false);
-        }
-
-        if (!_received.TryPeek(out Segment? segment))
-        {
-            return 0;
-        }
-
-        int count = Math.Min(buffer.Length, segment.Bytes.Length);
-        segment.Bytes[..count].CopyTo(buffer);
-        segment.Bytes = segment.Bytes[count..];
-        if (segment.Bytes.IsEmpty && _received.Dequeue().EndsMessage)
-        {
-            Process.Defer(() => PublishReceived(segment));
-        }
-
-        return count;
+        _buffer = buffer;
+        return _read.Start(cancellationToken);
     }
 
     public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        ThrowIfUnusable(cancellationToken);
         while (!buffer.IsEmpty)
         {
-            if (_unacknowledged == _window)
-            {
-                await WaitAsync(cancellationToken).ConfigureAwait(false);
-                continue;
-            }
-
-            byte[] bytes = buffer[..Math.Min(buffer.Length, _window - _unacknowledged)].ToArray();
+            int free = await _write.Start(cancellationToken).ConfigureAwait(false);
+            byte[] bytes = buffer[..Math.Min(buffer.Length, free)].ToArray();
             buffer = buffer[bytes.Length..];
             _unacknowledged += bytes.Length;
             Process.Defer(() => _sender.Send(bytes, IsClient ? Decoder.AddRequest(bytes) : Decoder.AddResponse(bytes)));
@@ -111,6 +85,7 @@ internal sealed class SimStream : AsyncByteStream
     /// <summary>Completes the connection of a client, as this new end of its server.</summary>
     public void Accept(SimStream client)
     {
+        _isConnected = true;
         Peer = client;
         client.Peer = this;
         _sender.Send(SegmentKind.Accept);
@@ -127,28 +102,23 @@ internal sealed class SimStream : AsyncByteStream
             _received.Enqueue(segment);
         }
 
-        if (_changed is not null)
-        {
-            Process.Run(_signal);
-        }
+        _read.Retry();
+        _write.Retry();
     }
 
     /// <summary>Frees the window of bytes that have arrived.</summary>
     public void Acknowledge(int bytes)
     {
-        if (_unacknowledged == _window)
-        {
-            Process.Post(_signal);
-        }
-
         _unacknowledged -= bytes;
+        _write.RetrySoon();
     }
 
     /// <summary>Makes all reads and writes fail.</summary>
     public void Reset()
     {
         _isReset = true;
-        Process.Post(_signal);
+        _read.RetrySoon();
+        _write.RetrySoon();
     }
 
     /// <summary>Closes the connection from outside the engine, whose reads and writes then fail.</summary>
@@ -179,28 +149,29 @@ internal sealed class SimStream : AsyncByteStream
         world.ListenersTo(Sockets.Server.Number).Received?.Invoke(Sockets.Server.Number, segment.Message);
     }
 
-    private void ThrowIfUnusable(CancellationToken token)
+    private Exception? FindError() => (_isDisposed, _isReset) switch
     {
-        token.ThrowIfCancellationRequested();
-        ObjectDisposedException.ThrowIf(_isDisposed, this);
-        if (_isReset)
+        (true, _) => new ObjectDisposedException(nameof(SimStream)),
+        (_, true) => new IOException("the connection was reset"),
+        _ => null,
+    };
+
+    private int? TryRead()
+    {
+        if (!_received.TryPeek(out Segment? segment))
         {
-            throw new IOException("the connection was reset");
+            return _hasEnded ? 0 : null;
         }
-    }
 
-    private async ValueTask WaitAsync(CancellationToken token)
-    {
-        _changed ??= new();
-        await _changed.Task.WaitAsync(token).ConfigureAwait(false);
-        ThrowIfUnusable(token);
-    }
+        int count = Math.Min(_buffer.Length, segment.Bytes.Length);
+        segment.Bytes[..count].CopyTo(_buffer);
+        segment.Bytes = segment.Bytes[count..];
+        if (segment.Bytes.IsEmpty && _received.Dequeue().EndsMessage)
+        {
+            Process.Defer(() => PublishReceived(segment));
+        }
 
-    private void Signal()
-    {
-        TaskCompletionSource? changed = _changed;
-        _changed = null;
-        changed?.SetResult();
+        return count;
     }
 
     private static class StreamKey

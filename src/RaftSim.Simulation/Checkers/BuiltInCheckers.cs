@@ -10,7 +10,13 @@ namespace RaftSim.Simulation;
 /// </summary>
 internal sealed class BuiltInCheckers(World world)
 {
+    /// <summary>The checkers that only the built-in engine has, in any form.</summary>
+    public const string WithoutCounterpart = "refinement, elections-begin, votes-owed and commits-owed";
+
     private readonly LastObservedIndex _lastObserved = new();
+
+    /// <summary>Why this world lacks those checkers; <see langword="null"/> if it has them.</summary>
+    public string? EngineObstacle => IsBuiltIn ? null : "they prescribe the steps of the built-in engine";
 
     private bool IsBuiltIn => world.Options.Engine.IsBuiltIn;
 

@@ -79,11 +79,16 @@ internal sealed class SeedRun
         : [.. Plan.KindsOf(_world.Seed).Where(kind => !FaultPlan.IsPolicyFault(kind))];
 
     /// <summary>Returns all passive checkers, and the checks with which a run may end.</summary>
-    public IChecker[] AllCheckers() =>
-    [
-        .. new BuiltInCheckers(_world).All(),
-        new FinalChecksumCheck(_world), new CorruptionCheck(_world), new FaultFreeRequestCheck(_world, Skipped),
-    ];
+    public IChecker[] AllCheckers()
+    {
+        BuiltInCheckers checkers = new(_world);
+        Skipped.CanCheck(BuiltInCheckers.WithoutCounterpart, checkers.EngineObstacle);
+        return
+        [
+            .. checkers.All(),
+            new FinalChecksumCheck(_world), new CorruptionCheck(_world), new FaultFreeRequestCheck(_world, Skipped),
+        ];
+    }
 
     /// <summary>Returns the check that the cluster recovers once its faults have ended.</summary>
     public Liveness NewLiveness() => new(_world, Skipped, Checkers.Find<AutopilotModel>());

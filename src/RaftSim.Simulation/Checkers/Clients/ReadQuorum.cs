@@ -26,7 +26,15 @@ internal sealed class ReadQuorum(IReadOnlyWorld world) : IChecker
     public bool? HasJudged { get; private set; } = false;
 
     /// <inheritdoc/>
-    public void Sent(int server, in Envelope envelope) => Confirm(server, world.Now.Nanos);
+    public void Sent(int server, in Envelope envelope)
+    {
+        // On DotNext, only its own requests and responses confirm a leader. RaftSim's heartbeats do not.
+        if (world.Options.Engine.IsBuiltIn
+            || envelope.Message.Raft.Kind is RaftMessageKind.Append or RaftMessageKind.Snapshot or RaftMessageKind.AppendReply)
+        {
+            Confirm(server, world.Now.Nanos);
+        }
+    }
 
     /// <inheritdoc/>
     public void Received(int server, in Envelope envelope)

@@ -293,7 +293,7 @@ internal sealed class ReplyValidity : IBuiltInChecker
             // their bytes.
             ServerErrorKind.Busy => _world.Requests.Count >= Limits.SessionsMax || _keys.WasFull(call.Request)
                 || call.Server.Options.RequestBytesMax < long.MaxValue
-                || (call.Kind.IsWrite && (call.IsExpired || HasBacklog(call.Server, now))),
+                || (call.Kind.IsWrite && (call.IsExpired || HasBacklog(call.Server, now) || WaitsForSkip(call.Server, now))),
 
             // The first key waits for the version of every member.
             ServerErrorKind.Refused when call is { Request: ProposeRequest { Key: not null }, IsExpired: true } => true,
@@ -324,6 +324,10 @@ internal sealed class ReplyValidity : IBuiltInChecker
     private static bool MustWithhold(TrackedCall call) =>
         call.Server.Node?.Divergence is { IsDetected: true, IsTie: false, IsVersionSkew: false }
         && call.Request is ProposeRequest or QueryRequest { Stale: false } or WatchRequest { NeedsLeader: true };
+
+    // DotNext delivers without a limit while a skip is undecided, so its leader limits the commands instead.
+    private bool WaitsForSkip(SimServer server, in RaftStatus now) =>
+        !_world.Options.Engine.IsBuiltIn && server.Node!.Skips.Awaited is not null && now.Applied < now.Commit;
 
     // Entries count until they are committed, applied and on the leader's own disk.
     private static bool HasBacklog(SimServer server, in RaftStatus now)

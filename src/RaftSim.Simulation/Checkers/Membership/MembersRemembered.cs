@@ -48,7 +48,7 @@ internal sealed class MembersRemembered(IReadOnlyWorld world, CommitHistory hist
 
         // The initial peers get the first configuration before it is committed.
         if (observation.Before.LastIndex == LogIndex.Zero && observation.Now.LastIndex > LogIndex.Zero
-            && _checked > LogIndex.Zero)
+            && _committed.VoterCount > 0)
         {
             HasJudged = true;
             if (!_admitted.TryFind(observation.Disk, out _))

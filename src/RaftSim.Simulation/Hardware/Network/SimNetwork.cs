@@ -160,7 +160,7 @@ public sealed partial class SimNetwork
     }
 
     /// <summary>Returns whether messages from <paramref name="from"/> to <paramref name="to"/> are lost.</summary>
-    internal bool IsBlocked(int from, int to) => _side[from] != _side[to] || _links[from]?[to]?.IsCut == true;
+    internal bool IsBlocked(int from, int to) => _side[from] != _side[to] || FindLink(from, to)?.IsCut == true;
 
     /// <summary>Whether there is a fault that <see cref="Heal"/> ends.</summary>
     internal bool IsImpaired => Slowdown > 1 || BurstLossPerMille > 0 || _side.Any(side => side != _side[0])
@@ -168,7 +168,7 @@ public sealed partial class SimNetwork
             link.IsCut || link.IsBulkStalled || link.BytesPerSecond is not null || IsSlow(link.From, link.To));
 
     /// <summary>Returns whether messages between these servers take longer than usual.</summary>
-    internal bool IsSlow(int from, int to) => Slowdown > 1 || _links[from]?[to] is { Slowdown: > 1 } or { Delay.Nanos: > 0 };
+    internal bool IsSlow(int from, int to) => Slowdown > 1 || FindLink(from, to) is { Slowdown: > 1 } or { Delay.Nanos: > 0 };
 
     /// <summary>Dequeues a message that is due; returns false if it is lost on arrival.</summary>
     internal bool TryReceive(int slot, out int from, out Envelope envelope)
@@ -361,8 +361,10 @@ public sealed partial class SimNetwork
     private IEnumerable<Link> AllLinks => _links.SelectMany(row => row ?? []).OfType<Link>();
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private Link LinkOf(int from, int to) =>
-        _links[from] is { } row && to < row.Length && row[to] is { } link ? link : NewLink(from, to);
+    private Link LinkOf(int from, int to) => FindLink(from, to) ?? NewLink(from, to);
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private Link? FindLink(int from, int to) => _links[from] is { } row && to < row.Length ? row[to] : null;
 
     private Link NewLink(int from, int to)
     {

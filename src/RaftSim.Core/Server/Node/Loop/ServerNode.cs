@@ -503,9 +503,10 @@ internal sealed class ServerNode
     // Executes the output of the consensus module, and loops until no component causes further output.
     private void ExecuteEffects(MonoTime now)
     {
-        bool resolvedInDoubt;
+        bool isStale;
         do
         {
+            (Term, ServerId) leadership = (_self.Raft.Term, _self.Raft.Leader);
             _requests.RecordLeader(now);
             if (_leadership.TryChangeTerm(now))
             {
@@ -530,10 +531,12 @@ internal sealed class ServerNode
             }
 
             _changes.Report(now);
-            resolvedInDoubt = _requests.ResolveInDoubtWrites(now);
+
+            // An engine with threads of its own may report another leader together with its output.
+            isStale = _requests.ResolveInDoubtWrites(now) || leadership != (_self.Raft.Term, _self.Raft.Leader);
         }
         while (!_self.IsFailed
-            && (RunLeaderDuties(now) || _leaderSessions.Advance(now) || _skipAgreement.Advance(now) || resolvedInDoubt));
+            && (RunLeaderDuties(now) || _leaderSessions.Advance(now) || _skipAgreement.Advance(now) || isStale));
 
         _discovery.Joining.CompleteIfAdmitted();
         _discovery.Init.CloseIfMember();
