@@ -66,9 +66,9 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
                 switch (server.Suffrage, Members.Contains(name))
                 {
                     case (Suffrage.NonVoter, true):
-                        return new(ConfigurationChangeKind.Promote, server.Id) { MayReturn = true };
+                        return new(ConfigurationChangeKind.Promote, server.Id) { IsUnrecorded = true };
                     case (Suffrage.Voter, false):
-                        demotion ??= new(ConfigurationChangeKind.Demote, server.Id) { MayReturn = true };
+                        demotion ??= new(ConfigurationChangeKind.Demote, server.Id) { IsUnrecorded = true };
                         break;
                 }
             }

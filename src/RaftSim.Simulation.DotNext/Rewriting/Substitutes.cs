@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
+using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 
@@ -35,6 +36,10 @@ internal static class Substitutes
     [Replaces(typeof(AsyncVoidMethodBuilder), IsInstance = true)]
     public static void SetException(ref AsyncVoidMethodBuilder builder, Exception exception) =>
         Process.Fail(SimEventLoop.NoExceptions, $"threw {exception}");
+
+    // DotNext does this for each lock that it disposes. Formatting the simulator's deep stack would take a twentieth of a run.
+    [Replaces(typeof(ExceptionDispatchInfo))]
+    public static Exception SetCurrentStackTrace(Exception source) => source;
 
     // Nothing else could run and complete the task.
     [Replaces(typeof(Task), IsInstance = true)]

@@ -70,6 +70,7 @@ internal sealed class SimSockets(World world, SimServer server, SimProcess proce
         SimServer receiver = world.At(other);
         return new()
         {
+            Cluster = server.Node?.Cluster ?? default,
             From = server.Status.Self,
             FromDisk = server.DiskId,
             FromAddress = _address,

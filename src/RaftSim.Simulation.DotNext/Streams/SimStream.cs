@@ -143,10 +143,15 @@ internal sealed class SimStream : AsyncByteStream
     private void PublishReceived(Segment segment)
     {
         World world = Sockets.World;
-        segment.RecordOutcome?.Invoke(true);
-        world.Network.RecordRead();
-        world.Tracer.LogMessage(Sockets.Server, Other, segment.Message);
-        world.ListenersTo(Sockets.Server.Number).Received?.Invoke(Sockets.Server.Number, segment.Message);
+        SimServer server = Sockets.Server;
+        segment.RecordOutcome?.Invoke(server.IsUp);
+        if (server.IsUp)
+        {
+            world.Network.RecordRead();
+            world.Tracer.LogMessage(server, Other, segment.Message);
+            world.Listeners.EngineReceived?.Invoke(server, segment.Message);
+            world.ListenersTo(server.Number).Received?.Invoke(server.Number, segment.Message);
+        }
     }
 
     private Exception? FindError() => (_isDisposed, _isReset) switch

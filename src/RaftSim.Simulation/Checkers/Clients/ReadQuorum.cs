@@ -28,8 +28,8 @@ internal sealed class ReadQuorum(IReadOnlyWorld world) : IChecker
     /// <inheritdoc/>
     public void Sent(int server, in Envelope envelope)
     {
-        // On DotNext, only its own requests and responses confirm a leader. RaftSim's heartbeats do not.
-        if (world.Options.Engine.IsBuiltIn
+        // On DotNext, RaftSim's heartbeats confirm nothing. A sole voter sends only its reply.
+        if (world.Options.Engine.IsBuiltIn || envelope.Message.Body is ForwardedReply
             || envelope.Message.Raft.Kind is RaftMessageKind.Append or RaftMessageKind.Snapshot or RaftMessageKind.AppendReply)
         {
             Confirm(server, world.Now.Nanos);

@@ -66,6 +66,7 @@ internal sealed class ReplyValidity : IBuiltInChecker
     public void Subscribe(WorldListeners listeners)
     {
         listeners.InputTaken += OnInput;
+        listeners.EngineReceived += (server, in envelope) => Receive(server, envelope, server.TimeAt(_world.Now.Nanos));
         listeners.Replying += OnReply;
         listeners.SendAttempted += OnSendAttempt;
         listeners.Stepped += AfterStep;

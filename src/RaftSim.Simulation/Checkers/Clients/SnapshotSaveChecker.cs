@@ -247,8 +247,10 @@ internal sealed class SnapshotSaveChecker(
 
         SnapshotManifest manifest = SnapshotMap.Decode(blocks[0]);
         AclRecordModel.Version version = records.Model.AsOf(index);
+
+        // The initial configuration has index 1, even on DotNext, whose first leader appends it later.
         LogIndex configured = index;
-        while (configured > LogIndex.Zero && history.EntryAt(configured).Kind != EntryKind.Configuration)
+        while (configured.Value > 1 && history.EntryAt(configured).Kind != EntryKind.Configuration)
         {
             configured = configured.Previous;
         }

@@ -37,6 +37,9 @@ internal sealed class WorldListeners
     /// <summary>A server gets an input for its next step.</summary>
     public Listener<SimServer, ServerInput>? InputTaken { get; set; }
 
+    /// <summary>The engine of a server has read a message from a connection of its own.</summary>
+    public Listener<SimServer, Envelope>? EngineReceived { get; set; }
+
     /// <summary>A server has survived a step, which is observed next.</summary>
     public Action<SimServer>? Stepped { get; set; }
 

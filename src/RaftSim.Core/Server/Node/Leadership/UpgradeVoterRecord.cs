@@ -31,6 +31,9 @@ internal static class UpgradeVoterRecord
         {
             ConfigurationChangeKind.AddNonVoter => voters.Added(change.Server, isReplica),
             ConfigurationChangeKind.Promote => voters.Promoted(),
+
+            // It may be the first half of a removal, after which the voter would still count.
+            ConfigurationChangeKind.Demote when change.IsUnrecorded => voters.Removed(change.Server, isRequested: false),
             ConfigurationChangeKind.Demote => voters.Demoted(change.Server),
             ConfigurationChangeKind.Remove => voters.Removed(change.Server, isRequested),
             _ => voters.Unchanged(),

@@ -163,7 +163,8 @@ internal sealed class MemberDirectory
     /// <summary>Records the leader's address, if the message is from the leader.</summary>
     public void RecordLeaderAddress(in Envelope envelope, in RaftMessage message)
     {
-        bool isFromLeader = message.From == _self.Raft.Leader
+        // On DotNext, a server without a leader sends heartbeats of term 0. So does a clone of the leader, under its id.
+        bool isFromLeader = message.From == _self.Raft.Leader && message.Term != Term.Zero
             && message.Kind is RaftMessageKind.Append or RaftMessageKind.Heartbeat or RaftMessageKind.Snapshot;
         if (isFromLeader)
         {
