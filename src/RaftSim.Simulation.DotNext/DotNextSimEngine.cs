@@ -23,10 +23,11 @@ internal sealed class DotNextSimEngine : SimEngine
     internal override IChecker[] NewCheckers(IReadOnlyWorld world)
     {
         LoggedMembers members = new();
+        ElectedByMembers elections = new(world, members);
         return
         [
-            members, new ElectedByMembers(world, members), new CommittedOnMembers(members), new DurableResponses(world),
-            new LeadersStepDown(world, members),
+            members, elections, new CommittedOnMembers(world, members, elections), new DurableResponses(world),
+            new WholeMessages(), new LeadersStepDown(world, members),
         ];
     }
 }

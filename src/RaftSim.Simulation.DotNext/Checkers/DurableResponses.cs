@@ -74,10 +74,10 @@ internal sealed class DurableResponses(IReadOnlyWorld world) : IBuiltInChecker
             throw NewViolation(observation.Server, $"is in term {now.Term}, but has responded in term {term}");
         }
 
-        if (now.Term == term && now.LastIndex < acknowledged)
+        if (now.Term == term && now.DurableIndex < acknowledged)
         {
-            throw NewViolation(observation.Server, $"has a log up to {now.LastIndex} in term {term}, but has acknowledged "
-                + $"everything up to {acknowledged} to the leader of that term");
+            throw NewViolation(observation.Server, $"has a durable log up to {now.DurableIndex} in term {term}, but has "
+                + $"acknowledged everything up to {acknowledged} to the leader of that term");
         }
     }
 

@@ -6,8 +6,9 @@ namespace RaftSim.Simulation.DotNext;
 
 /// <summary>
 /// Checks DotNext's elections by its messages (dissertation §3.4, §3.6.1). A server votes once in a term, and only for a log
-/// that is as up to date as its own. Whoever replicates in a term has the votes of a majority of its members, and sends no
-/// entry of a later term. Term 1 belongs to the server that has formed the cluster, so nobody campaigns for it.
+/// that is as up to date as its own. Whoever replicates in a term has the votes of a majority of its members, has
+/// counted them by a current list in its log, and sends no entry of a later term.
+/// Term 1 belongs to the server that has formed the cluster, so nobody campaigns for it.
 /// </summary>
 internal sealed class ElectedByMembers(IReadOnlyWorld world, LoggedMembers members) : IBuiltInChecker
 {
@@ -16,12 +17,16 @@ internal sealed class ElectedByMembers(IReadOnlyWorld world, LoggedMembers membe
     private readonly Dictionary<(DiskId Voter, Term Term), DiskId> _votes = [];
     private readonly Dictionary<(int Voter, DiskId Candidate), LogPosition> _offeredLogs = [];
     private readonly Dictionary<Term, DiskId> _leaders = [];
+    private readonly Dictionary<(DiskId Candidate, Term Term), DiskId[]> _campaigns = [];
 
     public string Name => "elected-by-majority";
 
     public bool ObservesClones => false;
 
     public bool? HasJudged { get; private set; } = false;
+
+    /// <summary>Returns who has replicated in a term; none if nobody has.</summary>
+    public DiskId LeaderOf(Term term) => _leaders.GetValueOrDefault(term);
 
     public void Received(int server, in Envelope envelope)
     {
@@ -41,6 +46,7 @@ internal sealed class ElectedByMembers(IReadOnlyWorld world, LoggedMembers membe
                 throw new ViolationException(Name, $"server {server} campaigns for term 1, which has a leader without an election");
             case RaftMessageKind.Vote:
                 RecordVote(server, envelope.FromDisk, message.Term, candidate: envelope.FromDisk);
+                RecordCampaign(server, envelope.FromDisk, message.Term);
                 break;
             case RaftMessageKind.VoteReply when !message.Reject:
                 RecordVote(server, envelope.FromDisk, message.Term, candidate: envelope.ToDisk);
@@ -70,6 +76,14 @@ internal sealed class ElectedByMembers(IReadOnlyWorld world, LoggedMembers membe
         if (!_votes.TryAdd((voter, term), candidate) && _votes[(voter, term)] != candidate)
         {
             throw new ViolationException(Name, $"server {server} votes for two servers in term {term}");
+        }
+    }
+
+    private void RecordCampaign(int server, DiskId disk, Term term)
+    {
+        if (members.InUse(world.At(server)) is { } list && _campaigns.TryAdd((disk, term), list) && !members.HasLogged(server, list))
+        {
+            throw new ViolationException(Name, $"server {server} campaigns for term {term} with members that its log lacks");
         }
     }
 
@@ -110,6 +124,12 @@ internal sealed class ElectedByMembers(IReadOnlyWorld world, LoggedMembers membe
         {
             throw new ViolationException(
                 Name, $"server {server} leads term {term} with {VotesOf(candidates[0])} votes of {candidates[0].Length} members");
+        }
+
+        if (_campaigns.TryGetValue((disk, term), out DiskId[]? used) && !candidates.Any(list => LoggedMembers.AreSame(list, used)))
+        {
+            throw new ViolationException(
+                Name, $"server {server} has won term {term} with a member list that a committed one in its log has replaced");
         }
 
         int VotesOf(DiskId[] list) => list.Count(voter => voter == disk || _votes.GetValueOrDefault((voter, term)) == disk);

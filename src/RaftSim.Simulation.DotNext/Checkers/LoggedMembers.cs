@@ -1,5 +1,6 @@
 using RaftSim.DotNext;
 using RaftSim.Raft;
+using RaftSim.Runtime;
 using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.DotNext;
@@ -26,6 +27,10 @@ internal sealed class LoggedMembers : IChecker
         if (_initial.Length == 0)
         {
             _initial = VotersOf(observation.Now.Configuration);
+            foreach (ConfiguredServer server in observation.Now.Configuration.Servers)
+            {
+                _disks[server.Address.Value] = server.Disk;
+            }
         }
 
         List<Change> changes = _changes[observation.Server];
@@ -69,6 +74,18 @@ internal sealed class LoggedMembers : IChecker
             yield return ListAt(changes, last - 1);
         }
     }
+
+    /// <summary>Returns whether a server's log has a list of these members, or the cluster has begun with them.</summary>
+    public bool HasLogged(int server, DiskId[] list) =>
+        AreSame(_initial, list) || _changes[server].Exists(change => change.Members is { } logged && AreSame(logged, list));
+
+    /// <summary>Returns the members that the node of a running server uses; <see langword="null"/> while it starts.</summary>
+    public DiskId[]? InUse(SimServer server) =>
+        (server.Node?.Consensus as ISampledConsensus)?.Sample(server.Log.LastIndex.Next) is { } sample
+            ? [.. sample.Voters.Select(_disks.GetValueOrDefault)]
+            : null;
+
+    public static bool AreSame(DiskId[] one, DiskId[] other) => one.Length == other.Length && !one.Except(other).Any();
 
     private static DiskId[] VotersOf(Configuration configuration) =>
         [.. configuration.Members.Where(static one => one.Suffrage == Suffrage.Voter).Select(static one => one.Disk)];
