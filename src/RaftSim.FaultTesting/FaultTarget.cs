@@ -1,4 +1,5 @@
 using RaftSim.DotNext;
+using RaftSim.Simulation;
 
 namespace RaftSim.Testing;
 
@@ -13,12 +14,32 @@ public sealed class FaultTarget
         Create = create;
     }
 
-    /// <summary>The deterministic simulator, in virtual time. Its checkers also verify every step of Raft.</summary>
-    public static FaultTarget Simulator { get; } = new("the simulator", static setup => new SimulatedCluster(setup));
+    /// <summary>
+    /// The built-in engine in the deterministic simulator, in virtual time. Its checkers also verify every step of Raft.
+    /// </summary>
+    public static FaultTarget Simulator { get; } =
+        new("the simulator", static setup => new SimulatedCluster(setup)) { SimulatedEngine = SimEngine.Builtin };
 
     internal Func<ClusterSetup, ClusterDriver> Create { get; }
 
     internal string EngineName { get; private init; } = "builtin";
+
+    /// <summary>The engine in the simulator; <see langword="null"/> for real nodes.</summary>
+    internal SimEngine? SimulatedEngine { get; private init; }
+
+    /// <summary>
+    /// Returns the simulator with an engine, such as <c>SimEngine.DotNext</c> of the package RaftSim.Simulation.DotNext.
+    /// </summary>
+    public static FaultTarget Simulated(SimEngine engine)
+    {
+        ArgumentNullException.ThrowIfNull(engine);
+        return engine.IsBuiltIn
+            ? Simulator
+            : new($"the simulator with {engine.Name}", setup => new SimulatedCluster(setup) { Engine = engine })
+            {
+                EngineName = engine.Name, SimulatedEngine = engine,
+            };
+    }
 
     /// <summary>Returns real nodes of the built-in engine, with threads, files and a transport.</summary>
     public static FaultTarget Builtin(TransportFactory transport)

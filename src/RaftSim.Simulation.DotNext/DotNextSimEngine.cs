@@ -16,6 +16,8 @@ internal sealed class DotNextSimEngine : SimEngine
 
     public override string Name => DotNextEngine.EngineName;
 
+    internal override string Code => "SimEngine.DotNext";
+
     internal override IReadOnlyList<string> Problems(ServerOptions options) => DotNextEngine.ProblemsOf(options);
 
     internal override IEngineHost Open(World world, SimServer server) => new EngineHost(world, server, _rewritten.Value);

@@ -18,6 +18,9 @@ public abstract class SimEngine
     /// <summary>The engine's name, as for <c>--engine</c>.</summary>
     public abstract string Name { get; }
 
+    /// <summary>The C# expression for the engine, for the advice on how to replay a run.</summary>
+    internal abstract string Code { get; }
+
     internal bool IsBuiltIn => this is BuiltInEngine;
 
     /// <inheritdoc/>
@@ -35,5 +38,7 @@ public abstract class SimEngine
     private sealed class BuiltInEngine : SimEngine
     {
         public override string Name => "builtin";
+
+        internal override string Code => "SimEngine.Builtin";
     }
 }

@@ -88,7 +88,13 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
     public abstract void SetNextAddress(ServerAddress address);
 
     /// <summary>Returns whether a server's engine has added or removed a voter ahead of its configuration.</summary>
-    public virtual bool IsChangingVoters(int server) => false;
+    public bool IsChangingVoters(int server)
+    {
+        // A server that is starting or joining may lack either list.
+        int counted = EngineVoterCountOf(server);
+        int configured = StateOf(server).Configuration.VoterCount;
+        return counted > 0 && configured > 0 && counted != configured;
+    }
 
     public abstract bool IsRunning(int server);
 
@@ -160,4 +166,7 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
     public abstract void CompareReplicas();
 
     public abstract ValueTask DisposeAsync();
+
+    /// <summary>Returns how many servers the engine of a server counts for a majority; 0 if that is not known.</summary>
+    protected abstract int EngineVoterCountOf(int server);
 }

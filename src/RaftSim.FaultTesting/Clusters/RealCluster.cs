@@ -128,14 +128,6 @@ internal class RealCluster : ClusterDriver
 
     public override void SetNextAddress(ServerAddress address) => _addresses[Count] = address;
 
-    // A server that is starting or joining may lack either list.
-    public override bool IsChangingVoters(int server)
-    {
-        int counted = _invariants.VoterCountOf(Nodes.Servers[server].Name);
-        int configured = StateOf(server).Configuration.VoterCount;
-        return counted > 0 && configured > 0 && counted != configured;
-    }
-
     public override bool IsRunning(int server) => Nodes.Servers[server].IsRunning;
 
     public override NodeState StateOf(int server)
@@ -273,6 +265,8 @@ internal class RealCluster : ClusterDriver
             _cores.Release();
         }
     }
+
+    protected override int EngineVoterCountOf(int server) => _invariants.VoterCountOf(Nodes.Servers[server].Name);
 
     protected virtual void Configure(RaftServerOptions options, int server)
     {

@@ -126,7 +126,7 @@ public sealed partial class FaultStep
 
     /// <summary>
     /// Closes a connection once, when one server has sent another this many more bytes, so usually inside a message.
-    /// <see cref="Heal"/> keeps that pending on real nodes. The built-in engine loses one whole message.
+    /// <see cref="Heal"/> keeps that pending only on real nodes. The built-in engine loses one whole message.
     /// </summary>
     public static FaultStep CutStream(int from, int to, int bytes) => new(
         FaultStepKind.CutStream, OnLink(from, to, (cluster, sender, receiver) => cluster.CutStream(sender, receiver, bytes)),

@@ -37,8 +37,11 @@ internal sealed record ScheduleFailure(FaultTarget Target, FaultSchedule Schedul
             0 => "at the start",
             int step => $"at step {step}, {Schedule.Steps[step - 1].Summary}",
         };
+        string target = Target.SimulatedEngine is { IsBuiltIn: false } engine
+            ? $", with Target = FaultTarget.Simulated({engine.Code})"
+            : "";
         string replay = IsExact
-            ? "This replays it exactly, within one release of RaftSim"
+            ? $"This replays it exactly, within one release of RaftSim{target}"
             : "Timing differs on real nodes, so this may not fail every time";
         return new(
             Schedule, $"On {Target}, {when}: {cause.Message}\n{ShrinkingNote}{replay}:\nawait test.RunAsync({Schedule});", cause);

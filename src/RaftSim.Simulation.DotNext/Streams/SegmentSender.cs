@@ -99,6 +99,11 @@ internal sealed class SegmentSender(SimStream local, int splitsPerMille)
             local.Peer?.Reset();
             GiveUp();
         }
+        else if (local.IsClient ? Network.IsRefused(_from, local.Other) : Network.IsRefused(local.Other, _from))
+        {
+            local.Peer?.Reset();
+            GiveUp();
+        }
         else if (local.Sockets.Of(local.Other) is not { IsPoweredOff: false } remote
             || Network.LosesSegment(_from, local.Other, segment.Message, out Duration late))
         {

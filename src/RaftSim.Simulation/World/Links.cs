@@ -99,6 +99,14 @@ internal sealed class Links(World world)
         world.Log($"nothing from s{from} reaches s{to}");
     }
 
+    /// <summary>Breaks and refuses the connections that one server opens to another. Those of the other one work.</summary>
+    public void RefuseConnections(int from, int to)
+    {
+        RequireLink(from, to);
+        world.Network.RefuseConnections(from, to, world.CountOnce(FaultKind.OneWay));
+        world.Log($"s{to} refuses the connections of s{from}");
+    }
+
     /// <inheritdoc cref="SimWorld.Isolate"/>
     public void Isolate(int server)
     {

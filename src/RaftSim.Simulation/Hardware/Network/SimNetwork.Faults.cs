@@ -349,7 +349,10 @@ public sealed partial class SimNetwork
 
         public int Cuts { get; set; }
 
-        public bool IsCut => IsBlocked || Cuts > 0;
+        // Only the responses pass, on streams that were opened in the other direction.
+        public bool IsRefused { get; set; }
+
+        public bool IsCut => IsBlocked || Cuts > 0 || IsRefused;
 
         public int Slowdown { get; private set; } = 1;
 
@@ -415,6 +418,7 @@ public sealed partial class SimNetwork
             ArmedReset = null;
             BytesBeforeCut = null;
             IsBlocked = false;
+            IsRefused = false;
             IsBulkStalled = false;
             Cuts = 0;
             Slowdown = 1;

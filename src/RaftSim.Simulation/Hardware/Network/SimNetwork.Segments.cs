@@ -18,6 +18,17 @@ public sealed partial class SimNetwork
     /// <summary>Ends the connection that carries a later byte of a link, after this many more.</summary>
     internal void CutStream(int from, int to, int bytes) => RequireLink(from, to).BytesBeforeCut = bytes;
 
+    /// <summary>Makes a server lose the messages of another, and reset the streams that the other opens.</summary>
+    internal void RefuseConnections(int from, int to, Action onEffect)
+    {
+        Link link = RequireLink(from, to);
+        link.IsRefused = true;
+        link.CutEffect.Add(onEffect);
+    }
+
+    /// <summary>Returns whether the streams that one server opens to another are reset.</summary>
+    internal bool IsRefused(int client, int server) => LinkOf(client, server).IsRefused;
+
     /// <summary>Returns a number that changes whenever a fault resets the connections of a link.</summary>
     internal int ResetsOf(int from, int to) => LinkOf(from, to).BrokenConnection;
 
@@ -80,7 +91,8 @@ public sealed partial class SimNetwork
     {
         Link link = LinkOf(from, to);
         late = Duration.Zero;
-        return TryDropAtCut(link, message) || TryDropBulk(link, message)
+        bool isOnlyRefused = link is { IsRefused: true, IsBlocked: false, Cuts: 0 } && _side[from] == _side[to];
+        return (!isOnlyRefused && TryDropAtCut(link, message)) || TryDropBulk(link, message)
             || TryDropInBurst(link, message, link.Draw.At(++link.Count)) || TryDropByRule(link, message, out late);
     }
 

@@ -56,7 +56,8 @@ internal sealed class StoryRunner(Action<SimWorld> story, int servers, SimOption
     private static SimulationResult ResultOf(SimWorld world, Exception failure) => world.Result with
     {
         Violation = world.Parts.Loop.Violation ?? new("story", world.Now, $"{failure.GetType().Name}: {failure.Message}"),
-        ReplayCommand = $"the same call of RunSeeds, with seeds: 1, firstSeed: {world.Seed}",
+        ReplayCommand = $"the same call of RunSeeds, with seeds: 1, firstSeed: {world.Seed}"
+            + (world.Options.Engine.IsBuiltIn ? "" : $", and Engine = {world.Options.Engine.Code} in its options"),
     };
 
     private Exception? Play(SimWorld world)

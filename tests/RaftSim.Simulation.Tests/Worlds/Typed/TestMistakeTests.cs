@@ -20,7 +20,7 @@ public sealed class TestMistakeTests
 
         FaultTestException failure = await Assert.ThrowsAsync<FaultTestException>(() => test.RunAsync(_schedule));
 
-        Assert.Matches("sets the engine dotnext, but the test runs builtin.*with Target", failure.Message);
+        Assert.Matches("sets the engine dotnext, but the test runs builtin.*with Target.*\\.Simulated", failure.Message);
         Assert.Matches("sets the engine dotnext", Assert.ThrowsAny<Exception>(() => Check(test)).Message);
     }
 

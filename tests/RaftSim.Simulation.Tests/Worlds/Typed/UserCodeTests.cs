@@ -89,6 +89,33 @@ public sealed class UserCodeTests
         Assert.Equal([7, 7], tokens.CountBy(token => token).Take(2).Select(run => run.Value));
     }
 
+    // The request after the backoff comes from a thread of the pool, on which a server of DotNext must not take a step.
+    [Fact]
+    [Extended]
+    public async Task Code_that_continues_on_the_thread_pool_replays_exactly_on_DotNext()
+    {
+        List<long> returns = await RunAsync();
+
+        Assert.Equal(30, returns.Count);
+        Assert.Equal(returns, await RunAsync());
+
+        static async Task<List<long>> RunAsync()
+        {
+            List<long> returns = [];
+            FaultTest<Cashbook> test = new(() => new()) { Target = FaultTarget.Simulated(SimEngine.DotNext) };
+            test.WithClient(client => client, async (client, booking) =>
+            {
+                await TimeOutInBackoffAsync(client.Time);
+                Receipt receipt = await client.Session.ApplyAsync(booking);
+                returns.Add(client.Time.GetTimestamp());
+                return receipt;
+            });
+            FaultStep[] steps = [.. Enumerable.Repeat(test.Command(new Credit(1)), 10)];
+            await test.RunAsync(new(3, 1, [FaultStep.Clients(steps, steps, steps)]));
+            return returns;
+        }
+    }
+
     [Fact]
     public async Task A_job_that_throws_fails_the_test()
     {
