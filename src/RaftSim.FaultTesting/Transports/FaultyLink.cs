@@ -48,9 +48,6 @@ public sealed class FaultyLink
         }
     }
 
-    /// <summary>The bandwidth of each stream; 0 for no limit. <see cref="Heal"/> keeps it.</summary>
-    internal int BytesPerSecond { get; set; }
-
     /// <summary>The number of one-way trips in the handshake that opens a stream.</summary>
     internal int HandshakeTrips { get; set; } = 1;
 
@@ -196,9 +193,8 @@ public sealed class FaultyLink
     }
 
     /// <summary>Waits until data of a stream that is sent now would arrive.</summary>
-    /// <param name="bytes">The size of the data.</param>
     /// <param name="isPipelined">Whether it was sent while earlier data was in transit, so that its latency has passed.</param>
-    internal async Task TransmitAsync(int bytes, bool isPipelined)
+    internal async Task TransmitAsync(bool isPipelined)
     {
         TimeSpan delay = isPipelined ? TimeSpan.Zero : Latency;
         lock (_gate)
@@ -206,11 +202,6 @@ public sealed class FaultyLink
             if (DrawLoss())
             {
                 delay += _retransmission;
-            }
-
-            if (BytesPerSecond > 0)
-            {
-                delay += TimeSpan.FromMilliseconds(1_000L * bytes / BytesPerSecond);
             }
         }
 

@@ -25,7 +25,7 @@ internal sealed class FaultyStreamTransport : FaultyTransport, IStreamTransport
 
         for (int trip = 0; trip < outbound.HandshakeTrips; trip++)
         {
-            await outbound.TransmitAsync(0, isPipelined: false).WaitAsync(cancellationToken);
+            await outbound.TransmitAsync(isPipelined: false).WaitAsync(cancellationToken);
         }
 
         Stream remote = await _inner.OpenStreamAsync(address, cancellationToken);
@@ -40,18 +40,18 @@ internal sealed class FaultyStreamTransport : FaultyTransport, IStreamTransport
             outbound.Remove(remote);
         }
 
-        Task SendAsync(int bytes, bool isPipelined) => outbound.Interceptor is { } interceptor && interceptor.Holds(number)
+        Task SendAsync(bool isPipelined) => outbound.Interceptor is { } interceptor && interceptor.Holds(number)
             ? interceptor.Released
-            : outbound.TransmitAsync(bytes, isPipelined);
+            : outbound.TransmitAsync(isPipelined);
 
-        Task RespondAsync(int bytes, bool isPipelined)
+        Task RespondAsync(bool isPipelined)
         {
             outbound.Interceptor?.Responded(number);
-            return inbound.TransmitAsync(bytes, isPipelined);
+            return inbound.TransmitAsync(isPipelined);
         }
     }
 
-    private static async Task RelayAsync(Stream source, Stream sink, FaultyLink link, Func<int, bool, Task> transmit)
+    private static async Task RelayAsync(Stream source, Stream sink, FaultyLink link, Func<bool, Task> transmit)
     {
         byte[] buffer = new byte[SegmentBytes];
         try
@@ -66,7 +66,7 @@ internal sealed class FaultyStreamTransport : FaultyTransport, IStreamTransport
                     return;
                 }
 
-                await transmit(count, isPipelined);
+                await transmit(isPipelined);
                 int passing = link.Pass(count);
                 await sink.WriteAsync(buffer.AsMemory(0, passing));
                 await sink.FlushAsync();

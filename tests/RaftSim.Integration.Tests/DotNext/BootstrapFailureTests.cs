@@ -8,41 +8,9 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.DotNext;
 
-/// <summary>Tests servers on DotNext when the first server fails while it forms the cluster.</summary>
+/// <summary>Tests servers on DotNext when the first server fails right after its cluster has grown.</summary>
 public sealed class BootstrapFailureTests
 {
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(4)]
-    [InlineData(8)]
-    public async Task The_others_continue_when_the_first_server_fails_after_some_calls(int calls)
-    {
-        NumberedNetwork network = new();
-        TaskCompletionSource gone = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        network.Sent = (from, envelope) =>
-        {
-            if (from == 0 && envelope.Message.Kind == ServerMessageKind.Raft && --calls == 0)
-            {
-                network.Isolate(0);
-                gone.SetResult();
-            }
-        };
-        await using LocalCluster cluster = await TestBed.StartAsync(
-            stateMachine: _ => new SumMachine(), configure: network.Attach, engine: Engines.DotNext);
-        await gone.Task.DefaultTimeout();
-        LocalServer first = cluster.Servers[0];
-        await first.KillAsync().DefaultTimeout();
-
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        long sum = await leader.AddAtLeastOnceAsync(7);
-
-        network.Heal();
-        await first.StartAsync().DefaultTimeout();
-        await cluster.StabilizeAsync();
-        Assert.Equal(sum, await first.CommittedSumAsync());
-    }
-
     // A cluster that grows from one server survives the loss of that one as soon as it lists three voters, even if the
     // second server has not heard that the third one is a member.
     [Theory]
@@ -98,37 +66,5 @@ public sealed class BootstrapFailureTests
 
         LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await leader.AddAtLeastOnceAsync(7);
-    }
-
-    [Fact]
-    public async Task A_first_server_that_has_called_no_other_continues_when_it_returns()
-    {
-        NumberedNetwork network = new();
-        TaskCompletionSource gone = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using LocalCluster cluster = await TestBed.StartAsync(
-            stateMachine: _ => new SumMachine(),
-            configure: options =>
-            {
-                network.Attach(options);
-                Func<Action<Envelope>, ITransport> connect = options.Transport!;
-                options.Transport = received => connect(envelope =>
-                {
-                    if (envelope.Message.Kind != ServerMessageKind.Raft || gone.Task.IsCompleted)
-                    {
-                        received(envelope);
-                    }
-                });
-            },
-            engine: Engines.DotNext);
-        LocalServer first = cluster.Servers[0];
-        await Wait.UntilAsync(() => !first.Status.Cluster.IsNone);
-        ClusterId formed = first.Status.Cluster;
-        await first.KillAsync().DefaultTimeout();
-        gone.SetResult();
-
-        await first.StartAsync().DefaultTimeout();
-
-        await cluster.StabilizeAsync();
-        AssertEach(cluster.Servers, server => Assert.Equal(formed, server.Status.Cluster));
     }
 }

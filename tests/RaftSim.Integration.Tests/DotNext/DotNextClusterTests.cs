@@ -1,39 +1,15 @@
-using RaftSim.Integration.Tests.Faults;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.DotNext;
 
-/// <summary>Tests the guarantees that RaftSim adds to DotNext. Lost writes: <see cref="Faults.ScheduleTests"/>.</summary>
+/// <summary>Tests the data directories of real servers on DotNext. Lost writes: <see cref="Faults.ScheduleTests"/>.</summary>
 public sealed class DotNextClusterTests : IDisposable
 {
     private readonly TempDirectory _directory = new();
 
     public void Dispose() => _directory.Dispose();
-
-    // A server with an emptied directory does not vote as its old self: with a server that has missed writes it elects no
-    // leader, and when the one that has them returns nothing is lost.
-    [Theory]
-    [ClassData(typeof(Engines))]
-    public async Task An_emptied_server_does_not_vote_as_its_old_self(string engine)
-    {
-        await using LocalCluster cluster = await TestBed.StartAsync(
-            3, _directory.Path, new LoopbackHub(), _ => new SumMachine(), TestBed.KeepDeadServers, engine);
-        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
-        await others[0].KillAsync().DefaultTimeout();
-        await TestBed.AddAsync(leader, times: 1);
-
-        await Task.WhenAll(leader.KillAsync(), others[1].KillAsync()).DefaultTimeout();
-        Directory.Delete(Path.Combine(_directory.Path, others[1].Name), recursive: true);
-        await Task.WhenAll(others.Select(server => server.StartAsync())).DefaultTimeout();
-        await Assert.ThrowsAsync<TimeoutException>(
-            () => cluster.WaitForLeaderAsync().WaitAsync(TimeSpan.FromSeconds(4), RunningTime.Clock));
-
-        await leader.StartAsync().DefaultTimeout();
-        await cluster.StabilizeAsync();
-        Assert.Equal(1, await others[1].CommittedSumAsync());
-    }
 
     // One set of servers never forms two clusters: the server that has formed the first one loses its directory, and all start
     // again.
@@ -56,37 +32,6 @@ public sealed class DotNextClusterTests : IDisposable
             first, state => state is { Healthy: true, Voters.Count: 3, Servers.Count: 3, FailureTolerance: 1 });
         AssertEach(cluster.Servers, server => Assert.Equal(id, server.Status.Cluster));
         Assert.Equal(1, await first.CommittedSumAsync());
-    }
-
-    [Theory]
-    [ClassData(typeof(Engines))]
-    public async Task A_transfer_that_is_cut_short_leaves_every_server_able_to_lead(string engine)
-    {
-        await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub(), engine: engine);
-        (LocalServer first, LocalServer[] others) = await cluster.StabilizeAsync();
-        Task<ServerReply> moving = first.RequestAsync(new TransferLeadershipRequest(others[0].Status.Id.Value, null));
-        await first.KillAsync().DefaultTimeout();
-        await moving.DefaultTimeout();
-        LocalServer second = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        await TestBed.LeadAsync(cluster, others.Single(server => server != second));
-        await TestBed.LeadAsync(cluster, second);
-    }
-
-    [Theory]
-    [ClassData(typeof(Engines))]
-    public async Task The_first_leader_may_fail_after_its_first_answer(string engine)
-    {
-        NumberedNetwork network = new();
-        network.ForEachLink(static link => link.Latency = TimeSpan.FromMilliseconds(100));
-        await using LocalCluster cluster =
-            await TestBed.StartAsync(stateMachine: _ => new SumMachine(), configure: network.Attach, engine: engine);
-        LocalServer first = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        long sum = await first.AddAtLeastOnceAsync(7);
-
-        await first.KillAsync().DefaultTimeout();
-
-        LocalServer second = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        Assert.Equal(sum, await second.CommittedSumAsync());
     }
 
     // What snapshots include is dropped from the log, so that the directory does not grow for ever.

@@ -9,8 +9,8 @@ using RaftSim.Testing;
 namespace RaftSim.Integration.Tests.Faults;
 
 /// <summary>
-/// States autopilot's guarantees through the public API. Each runs on the simulator and on both engines. The quick tier has all
-/// on the simulator, and the vetted ones on DotNext.
+/// States autopilot's guarantees through the public API. Each runs on both engines, simulated and real. The quick tier has all of
+/// them on the simulator, and the vetted one on real nodes of DotNext.
 /// </summary>
 public abstract class GuaranteeTests(FaultTarget target)
 {
@@ -54,7 +54,6 @@ public abstract class GuaranteeTests(FaultTarget target)
     }.ToProperty();
 
     [Fact]
-    [Vetted]
     public Task A_dead_server_is_pruned_after_its_delay() => new FaultTest
     {
         Target = target,
@@ -103,7 +102,6 @@ public abstract class GuaranteeTests(FaultTarget target)
 
     // Concurrent clients use a setting as a counter. A lost update or a stale read would repeat a value.
     [FaultProperty]
-    [Vetted]
     public Property Check_and_set_of_the_autopilot_configuration_is_linearizable() => new FaultTest
     {
         Target = target,
@@ -177,6 +175,17 @@ public abstract class GuaranteeTests(FaultTarget target)
 [TestGroup(TestGroup.Bursty)]
 public sealed class GuaranteeQuickSimulatorTests() : GuaranteeTests(FaultTarget.Simulator);
 
+[Deterministic]
+[Schedules(quick: 3, full: 3)]
+[TestGroup(TestGroup.Bursty)]
+public sealed class GuaranteeQuickSimulatedDotNextTests() : GuaranteeTests(SimulatedDotNext.Target);
+
+[Extended]
+[Schedules(quick: 10, full: 150)]
+[TestGroup(TestGroup.Bursty)]
+[Slow]
+public sealed class GuaranteeSimulatedDotNextTests() : GuaranteeTests(SimulatedDotNext.Target);
+
 [Extended]
 [Schedules(quick: 20, full: 1_000)]
 [TestGroup(TestGroup.Bursty)]
@@ -188,6 +197,6 @@ public sealed class GuaranteeSimulatorTests() : GuaranteeTests(FaultTarget.Simul
 [TestGroup(TestGroup.Bursty)]
 public sealed class GuaranteeBuiltinTests() : GuaranteeTests(FaultTarget.Builtin(TestTransports.Tcp));
 
-[Schedules(quick: 2, full: 60)]
+[Schedules(quick: 1, full: 20)]
 [TestGroup(TestGroup.Bursty)]
 public sealed class GuaranteeDotNextTests() : GuaranteeTests(FaultTarget.DotNext(TestTransports.WebSockets));

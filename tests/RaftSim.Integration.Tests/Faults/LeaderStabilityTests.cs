@@ -11,7 +11,8 @@ namespace RaftSim.Integration.Tests.Faults;
 
 /// <summary>
 /// Tests the liveness property of both engines: faults that leave the leader a responsive majority cause no election and no
-/// failed write. The timeouts are the default ones. On DotNext, each pause of the whole process excuses one change of the leader.
+/// failed write. The timeouts are the default ones. On real DotNext nodes, each pause of the whole process excuses one change of
+/// the leader.
 /// </summary>
 [TestGroup(TestGroup.Bursty)]
 public sealed class LeaderStabilityTests
@@ -24,7 +25,8 @@ public sealed class LeaderStabilityTests
     [Theory]
     [InlineData("simulator", 30, 500)]
     [InlineData(Engines.Builtin, 1, 30)]
-    [InlineData(Engines.DotNext, 3, 90)]
+    [InlineData(SimulatedDotNext.Name, 6, 200)]
+    [InlineData(Engines.DotNext, 1, 30)]
     [Slow]
     public Task Faults_that_leave_a_responsive_majority_cause_no_election(string target, int quick, int full)
     {
@@ -46,10 +48,11 @@ public sealed class LeaderStabilityTests
     }
 
     [Theory]
-    [ClassData(typeof(Engines))]
+    [InlineData(Engines.Builtin)]
+    [InlineData(SimulatedDotNext.Name)]
     [Slow]
-    public Task A_distant_follower_takes_over_the_quorum_and_survives_closed_connections(string engine) =>
-        RunAsync(engine, 3, [MoveAway(1), FaultStep.Wait(1_500), CrashFirstFollower(), FaultStep.ResetConnections()]);
+    public Task A_distant_follower_takes_over_the_quorum_and_survives_closed_connections(string target) =>
+        RunAsync(target, 3, [MoveAway(1), FaultStep.Wait(1_500), CrashFirstFollower(), FaultStep.ResetConnections()]);
 
     [Theory]
     [ClassData(typeof(Engines))]
@@ -84,7 +87,8 @@ public sealed class LeaderStabilityTests
     private static TimeSpan PausedSoFar() => Stopwatch.GetElapsedTime(0) - RunningTime.Clock.GetElapsedTime(0);
 
     // On DotNext, a sync outlasts the timeout of its request.
-    private static int SyncLatencyOf(string target) => target is Engines.DotNext ? 3 * SyncMilliseconds : SyncMilliseconds;
+    private static int SyncLatencyOf(string target) =>
+        target is Engines.DotNext or SimulatedDotNext.Name ? 3 * SyncMilliseconds : SyncMilliseconds;
 
     // A leader yields to faster followers if its sync takes an election timeout, so its latency stays well below that.
     private static FaultStep SlowSync(int server, string target) => new($"SlowSync({server})", run =>
@@ -143,6 +147,7 @@ public sealed class LeaderStabilityTests
             {
                 Engines.Builtin => FaultTarget.Builtin(TestTransports.Loopback),
                 Engines.DotNext => FaultTarget.DotNext(TestTransports.Loopback),
+                SimulatedDotNext.Name => SimulatedDotNext.Target,
                 _ => FaultTarget.Simulator,
             },
             Configure = options =>

@@ -10,12 +10,6 @@ internal sealed class NumberedNetwork
     private readonly LoopbackHub _hub = new() { EncodesMessages = true };
     private readonly FaultyNetwork _network = new();
 
-    /// <summary>Called on the sender's thread with its number, after it has sent a message.</summary>
-    public Action<int, Envelope> Sent
-    {
-        set => _network.Sent = (sender, envelope) => value(NumberOf(sender.Value), envelope);
-    }
-
     public FaultyLink this[int from, int to] => _network.Link(AddressOf(from), AddressOf(to));
 
     public static ServerAddress AddressOf(int server) => new($"s{server + 1}:1");

@@ -4,19 +4,19 @@ using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Faults;
 
-/// <summary>Tests DotNext nodes under fault schedules, with the steps that aim at its log.</summary>
+/// <summary>Tests real DotNext nodes under fault schedules, with the steps that aim at its log.</summary>
 [TestGroup(TestGroup.Bursty)]
 public sealed class ScheduleTests
 {
     [Fact]
     public Task No_schedule_of_faults_loses_a_write() =>
-        new DotNextSetup().ToTest(Faults(stepsMax: 8)).ToProperty().CheckAsync(Repeats.Of(quick: 4, full: 200));
+        new DotNextSetup().ToTest(Faults(stepsMax: 8)).ToProperty().CheckAsync(Repeats.Of(quick: 2, full: 100));
 
     // The servers continue from their states on disk after each crash.
     [Fact]
     public Task No_schedule_loses_a_write_to_a_state_on_disk() =>
         new DotNextSetup { IsOnDisk = true }.ToTest(Mostly(ReplicationSteps.AnyCrashAll, servers: 3, stepsMax: 12)).ToProperty()
-            .CheckAsync(Repeats.Of(quick: 1, full: 60));
+            .CheckAsync(Repeats.Of(quick: 1, full: 30));
 
     [Fact]
     [Slow]

@@ -11,22 +11,25 @@ public sealed class SafeToStopPropertyTests
 {
     private int _stops;
 
-    [Fact]
-    public async Task Writes_continue_after_every_safe_stop_in_the_simulator()
+    [Theory]
+    [InlineData(StopScenarioRun.Simulator, 300, 5_000)]
+    [InlineData(SimulatedDotNext.Name, 30, 500)]
+    public async Task Writes_continue_after_every_safe_stop_in_the_simulator(string target, int quick, int full)
     {
-        int count = Repeats.Of(quick: 300, full: 5_000);
+        int count = Repeats.Of(quick, full);
 
-        await WritesContinue(StopScenarioRun.Simulator, SimulatedElectionTimeouts).CheckAsync(count);
+        await WritesContinue(target, SimulatedElectionTimeouts).CheckAsync(count);
 
         Assert.InRange(_stops, count / 4, count);
     }
 
     // A busy machine delays real elections. The faults last longer than this, so a wrong verdict still fails.
     [Theory]
-    [ClassData(typeof(Engines))]
-    public async Task Writes_continue_after_every_safe_stop_on_real_nodes(string engine)
+    [InlineData(Engines.Builtin, 90)]
+    [InlineData(Engines.DotNext, 30)]
+    public async Task Writes_continue_after_every_safe_stop_on_real_nodes(string engine, int full)
     {
-        await WritesContinue(engine, electionTimeouts: static _ => 50).CheckAsync(Repeats.Of(quick: 9, full: 90));
+        await WritesContinue(engine, electionTimeouts: static _ => 50).CheckAsync(Repeats.Of(quick: 9, full));
 
         Assert.NotEqual(0, _stops);
     }

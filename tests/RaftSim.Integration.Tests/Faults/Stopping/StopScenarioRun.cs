@@ -33,9 +33,12 @@ internal sealed class StopScenarioRun : IAsyncDisposable
     {
         _scenario = scenario;
         ClusterSetup setup = new(new(scenario.Servers, scenario.Seed, []), CreateStateMachine, Configure);
-        _cluster = target is Simulator
-            ? new SimulatedCluster(setup) { Disk = _steadyDisk }
-            : new RealCluster(setup, TestTransports.Loopback, Engines.Of(target));
+        _cluster = target switch
+        {
+            Simulator => new SimulatedCluster(setup) { Disk = _steadyDisk },
+            SimulatedDotNext.Name => new SimulatedCluster(setup) { Disk = _steadyDisk, Engine = SimEngine.DotNext },
+            _ => new RealCluster(setup, TestTransports.Loopback, Engines.Of(target)),
+        };
         Schedule = new(_cluster);
     }
 

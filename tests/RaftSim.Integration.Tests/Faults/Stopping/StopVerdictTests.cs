@@ -24,11 +24,11 @@ public sealed class StopVerdictTests
     [Theory]
     [InlineData(Engines.Builtin, LastingFaultKind.CutLink)]
     [InlineData(Engines.Builtin, LastingFaultKind.HungStateMachine)]
-    [InlineData(Engines.DotNext, LastingFaultKind.CutLink)]
+    [InlineData(SimulatedDotNext.Name, LastingFaultKind.CutLink)]
     [InlineData(Engines.DotNext, LastingFaultKind.HungStateMachine)]
     [Slow]
-    public Task The_leader_may_not_stop_while_its_followers_could_not_replace_it(string engine, LastingFaultKind kind) =>
-        RunAsync(engine, new(3, [new(kind, 1, 2), new(kind, 2, 1)], []), run =>
+    public Task The_leader_may_not_stop_while_its_followers_could_not_replace_it(string target, LastingFaultKind kind) =>
+        RunAsync(target, new(3, [new(kind, 1, 2), new(kind, 2, 1)], []), run =>
             AwaitVerdictAsync(run, new(Asked: 0, 0), StopVerdictKind.NotYet));
 
     [Theory]

@@ -1,17 +1,14 @@
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Testing;
 
-namespace RaftSim.Integration.Tests.Faults;
+namespace RaftSim.Simulation.Tests.Worlds;
 
 /// <summary>Tests schedules in which servers return with an outdated configuration.</summary>
-[TestGroup(TestGroup.Bursty)]
-[Slow]
+[Extended]
 public sealed class ReturningServerTests
 {
     // s1 misses that s5 replaces s0, and that s3 and s4 leave. It hears of the new voters from s2, and then reaches only s0.
     [Theory]
-    [InlineData(Engines.DotNext)]
-    [LongData(Engines.Builtin)]
+    [ClassData(typeof(SimEngines))]
     public Task A_removed_server_does_not_vote_for_its_replacement(string engine) => NewTest(engine).RunAsync(new(5, seed: 1,
     [
         FaultStep.Crash(0), FaultStep.Wait(700), FaultStep.Crash(1), FaultStep.Replace(0), FaultStep.Wait(1_500),
@@ -22,11 +19,7 @@ public sealed class ReturningServerTests
 
     private static FaultTest NewTest(string engine) => new()
     {
-        Target = engine is Engines.Builtin ? FaultTarget.Builtin(TestTransports.Tcp) : FaultTarget.DotNext(TestTransports.Tcp),
-        Configure = static options =>
-        {
-            options.SystemTime = RunningTime.Clock;
-            TestBed.KeepDeadServers(options);
-        },
+        Target = FaultTarget.Simulated(SimEngines.Of(engine)),
+        Configure = static options => options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false },
     };
 }
