@@ -13,7 +13,7 @@ internal static class PlantedBugs
 {
     private const string Header = "+++ b/";
 
-    // The patches of the DotNext engine begin with "d". They change no file of Core, and the simulator does not run them.
+    // The patches of the DotNext engine begin with "d". They change no file of Core, so these campaigns do not run them.
     public static IEnumerable<string> NamesIn(string root) => Directory
         .GetFiles(Path.Combine(root, "tests/tools/Mutants"), "m*.patch")
         .Select(file => Path.GetFileNameWithoutExtension(file)).Order(StringComparer.Ordinal);

@@ -28,7 +28,7 @@ public sealed class RecordingTests
         }
     }
 
-    // A cluster with the engine dotnext, which is not simulated, ends as predicted. The manual shows how its times differ.
+    // What-if simulates the built-in engine, but a cluster of dotnext ends as predicted. The manual shows how its times differ.
     [Fact]
     public void Clusters_of_DotNext_end_as_predicted()
     {
