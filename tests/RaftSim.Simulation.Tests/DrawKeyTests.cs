@@ -43,7 +43,10 @@ public sealed class DrawKeyTests
     ];
 
     private static readonly Type[] _groups =
-        [.. typeof(Draw).Assembly.GetTypes().Where(type => type.Name.EndsWith("Key", StringComparison.Ordinal))];
+    [
+        .. new[] { typeof(Draw), typeof(SimEngineExtensions) }.SelectMany(static type => type.Assembly.GetTypes())
+            .Where(static type => type.Name.EndsWith("Key", StringComparison.Ordinal)),
+    ];
 
     // No two decisions depend on each other by accident, apart from the known ones.
     [Fact]

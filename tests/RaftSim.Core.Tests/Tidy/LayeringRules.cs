@@ -24,6 +24,9 @@ internal static partial class LayeringRules
         ["RaftSim.Simulation"] = ["RaftSim.Core"],
         ["RaftSim.Http"] = ["RaftSim.Core", "RaftSim.Runtime"],
         ["RaftSim.DotNext"] = ["RaftSim.Core", "RaftSim.Runtime"],
+        ["RaftSim.Simulation.DotNext"] = ["RaftSim.DotNext", "RaftSim.Simulation"],
+
+        // Users of fault tests get the rewriter only if they add its package.
         ["RaftSim.FaultTesting"] = ["RaftSim.Core", "RaftSim.DotNext", "RaftSim.Http", "RaftSim.Runtime", "RaftSim.Simulation"],
         ["RaftSim.Testing"] = ["RaftSim.FaultTesting"],
 
@@ -36,7 +39,7 @@ internal static partial class LayeringRules
         ["RaftSim.Cli"] =
         [
             "RaftSim.Client", "RaftSim.Core", "RaftSim.DotNext", "RaftSim.Http", "RaftSim.Runtime", "RaftSim.Simulation",
-            "RaftSim.Variables", "RaftSim.Verification", "RaftSim.WhatIf",
+            "RaftSim.Simulation.DotNext", "RaftSim.Variables", "RaftSim.Verification", "RaftSim.WhatIf",
         ],
     };
 
@@ -44,7 +47,7 @@ internal static partial class LayeringRules
     public static IReadOnlyList<string> CoreProjects { get; } =
     [
         "RaftSim.Core", "RaftSim.DotNext", "RaftSim.FaultTesting", "RaftSim.Http", "RaftSim.Runtime", "RaftSim.Simulation",
-        "RaftSim.Testing",
+        "RaftSim.Simulation.DotNext", "RaftSim.Testing",
     ];
 
     /// <summary>The directories of Core that have a rule.</summary>

@@ -60,6 +60,7 @@ public sealed class LayeringTests
     [InlineData("RaftSim.Simulation", "RaftSim.Core", "")]
     [InlineData("RaftSim.Simulation", "RaftSim.Runtime", "RaftSim.Simulation -> RaftSim.Runtime")]
     [InlineData("RaftSim.Core", "RaftSim.Http", "RaftSim.Core -> RaftSim.Http")]
+    [InlineData("RaftSim.FaultTesting", "RaftSim.Simulation.DotNext", "RaftSim.FaultTesting -> RaftSim.Simulation.DotNext")]
     [InlineData("RaftSim.Gadget", "RaftSim.Core", "RaftSim.Gadget has no rule")]
     public void A_stray_reference_is_detected(string project, string reference, string found) =>
         Assert.Equal(found, string.Join('\n', LayeringRules.StrayReferences(project, [reference])));

@@ -39,6 +39,10 @@ internal static partial class SourceRules
     public static IEnumerable<string> UnnamedKeys(string file, string[] lines) =>
         Where(file, lines, line => !IsComment(line) && UnnamedKey().IsMatch(line));
 
+    /// <summary>Finds code that reaches a private member, by an accessor, by reflection or by generated code.</summary>
+    public static IEnumerable<string> PrivateMemberUses(string file, string[] lines) =>
+        Where(file, lines, line => !IsComment(line) && PrivateMemberUse().IsMatch(line));
+
     /// <summary>Finds paths of the machine on which a file was written.</summary>
     public static IEnumerable<string> MachinePaths(string file, string[] lines) => Where(file, lines, MachinePath().IsMatch);
 
@@ -110,6 +114,9 @@ internal static partial class SourceRules
 
     [GeneratedRegex(@"\.(Bits\(\d|At\(\d+\)|(Below|PerMille|Between|Around)\(\d+,)")]
     private static partial Regex UnnamedKey();
+
+    [GeneratedRegex(@"\bUnsafeAccessor(Type)?\(|\bNonPublic|\b(DynamicMethod|GetUninitializedObject|GetRuntime[A-Z]\w+s)\b")]
+    private static partial Regex PrivateMemberUse();
 
     [GeneratedRegex(@"(?<![\w.])/(home|work|root|Users)/\w|\b[A-Z]:\\+Users\b")]
     private static partial Regex MachinePath();

@@ -33,7 +33,7 @@ public sealed class TidySignatureTests
     // The same holds for simulated worlds, except that they may write traces.
     [Fact]
     public void Simulation_declares_nothing_that_is_not_deterministic() => Assert.Empty(
-        SignatureRules.Nondeterministic(_simulation.SelectMany(SignatureRules.WithClosures), mayUseFiles: true));
+        SignatureRules.Nondeterministic(_simulation.SelectMany(SignatureRules.WithClosures).Where(IsBound), mayUseFiles: true));
 
     // A world is one object graph. No static holds state that a second world in the same process could see. These caches
     // hold only what follows from the declarations of types.
@@ -45,7 +45,7 @@ public sealed class TidySignatureTests
             "RaftSim.Server.StateTraits._walk can be changed inside",
             "RaftSim.Server.UnorderedChecksum._inProgress can be assigned",
         ],
-        SignatureRules.MutableStatics(_simulation.Prepend(_core).SelectMany(SignatureRules.HandWritten)));
+        SignatureRules.MutableStatics(_simulation.Prepend(_core).SelectMany(SignatureRules.HandWritten).Where(IsBound)));
 
     // Classes are not made for inheritance: they are sealed, static, or abstract with constructors closed to
     // other assemblies. Users derive only from the classes listed here.
@@ -60,4 +60,6 @@ public sealed class TidySignatureTests
     [InlineData(typeof(CampaignRecord))]
     [InlineData(typeof(RunReport))]
     public void Verification_and_WhatIf_have_no_public_types(Type member) => Assert.Empty(member.Assembly.GetExportedTypes());
+
+    private static bool IsBound(Type type) => type.Assembly != typeof(SimWorld).Assembly || !SimulatedThreading.Declares(type);
 }

@@ -18,7 +18,9 @@ internal static class RuntimeInternals
     /// <summary>The field in which that timer records that it has fired.</summary>
     public const string TimerFiredField = "_everQueued";
 
-    private const string LocalsType = "System.Threading.ThreadPoolWorkQueueThreadLocals";
+    // The trimmer warns about a type that reflection finds by a name without its assembly.
+    private const string InCoreLibrary = ", System.Private.CoreLib";
+    private const string LocalsType = "System.Threading.ThreadPoolWorkQueueThreadLocals" + InCoreLibrary;
     private const string LocalQueueType = "System.Threading.ThreadPoolWorkQueue+WorkStealingQueue";
 
     private static readonly Lazy<string?> _problem = new(static () => FindProblem(SelfTest));
@@ -70,7 +72,7 @@ internal static class RuntimeInternals
     {
         using CancellationTokenSource source = new();
         _ = TimerOf(source);
-        _ = TypeOf(TimerType).GetField(TimerFiredField, BindingFlags.Instance | BindingFlags.NonPublic)
+        _ = TypeOf(TimerType + InCoreLibrary).GetField(TimerFiredField, BindingFlags.Instance | BindingFlags.NonPublic)
             ?? throw new MissingFieldException(TimerType, TimerFiredField);
 
         WorkQueue queue = new();
