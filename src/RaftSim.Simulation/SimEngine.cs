@@ -8,6 +8,8 @@ namespace RaftSim.Simulation;
 /// </summary>
 public abstract class SimEngine
 {
+    internal const string BuiltInName = "builtin";
+
     internal SimEngine()
     {
     }
@@ -20,6 +22,9 @@ public abstract class SimEngine
 
     /// <summary>The C# expression for the engine, for the advice on how to replay a run.</summary>
     internal abstract string Code { get; }
+
+    /// <summary>The names of all engines, also of those whose package is not loaded.</summary>
+    internal static IReadOnlyList<string> Names => [BuiltInName, "dotnext"];
 
     internal bool IsBuiltIn => this is BuiltInEngine;
 
@@ -37,7 +42,7 @@ public abstract class SimEngine
 
     private sealed class BuiltInEngine : SimEngine
     {
-        public override string Name => "builtin";
+        public override string Name => BuiltInName;
 
         internal override string Code => "SimEngine.Builtin";
     }

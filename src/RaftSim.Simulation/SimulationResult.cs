@@ -113,6 +113,9 @@ public sealed record SimulationResult
     /// <summary>The run's statistics and the world's configuration, in a few human-readable lines.</summary>
     public string Figures => Describe($"\nsetup: {Traits}");
 
+    /// <summary>The engine of the world's servers.</summary>
+    internal SimEngine Engine { get; init; } = SimEngine.Builtin;
+
     /// <summary>The named faults that the run lacked. <see cref="Faults"/> may count some that its last checks caused.</summary>
     internal IReadOnlyList<FaultKind> MissingFaults { get; init; } = [];
 

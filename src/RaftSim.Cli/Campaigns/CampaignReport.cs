@@ -22,6 +22,7 @@ internal static class CampaignReport
             Duration = request.Duration,
             Faults = request.Faults,
             HasVariables = request.HasVariables,
+            Engine = request.Engine.Name,
         };
         (ulong first, ulong last) = request.FullRange ?? (request.First, request.Last);
         record.Requested.TryAdd(first, last);
@@ -29,11 +30,14 @@ internal static class CampaignReport
     }
 
     /// <summary>Prints the results, up to and including the sum of the trace hashes.</summary>
-    public static void Print(SimCampaign campaign, FaultPlan faults, TextWriter output)
+    public static void Print(CampaignRecord record, TextWriter output)
     {
+        SimCampaign campaign = record.Campaign;
         output.WriteLine(campaign.Times);
-        output.WriteLine($"faults: {campaign.Faults.Describe(faults.Kinds)}");
-        output.WriteLine($"reached {campaign.Reached}");
+        output.WriteLine($"faults: {campaign.Faults.Describe(record.Faults.Kinds)}");
+        output.WriteLine(CampaignChecks.RequiresStates(record.Engine)
+            ? $"reached {campaign.Reached}"
+            : $"reached {campaign.Reached}; {record.Engine} need not reach all, because some exist only on builtin");
         CoverageTable.Print(campaign, output);
         foreach (string line in campaign.DescribeUnchecked())
         {

@@ -68,7 +68,7 @@ internal sealed class SeedRangeRunner(SimulationRequest request, TextWriter? has
 
         int exit = PrintVerdict(interruption);
         terminal.Out.WriteLine(progress);
-        CampaignReport.Print(Campaign, request.Faults, terminal.Out);
+        CampaignReport.Print(_record, terminal.Out);
         return exit;
     }
 

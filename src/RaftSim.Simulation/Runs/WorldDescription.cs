@@ -22,6 +22,8 @@ internal sealed class WorldDescription(World world, SeedRun run)
 
     private bool HasPlannedLength => run.PlannedLength is null || run.PlannedLength == run.Length;
 
+    private bool IsBuiltIn => world.Options.Engine.IsBuiltIn;
+
     private bool IsAdjusted => run.Origin is { IsAdjusted: true };
 
     // Describes the parts of the world's configuration that the fault counts do not show.
@@ -31,6 +33,7 @@ internal sealed class WorldDescription(World world, SeedRun run)
         CultureInfo culture = CultureInfo.InvariantCulture;
         return string.Join(
             ", ",
+            $"engine {world.Options.Engine}",
             string.Create(culture, $"election timeout {options.ElectionTimeout}"),
             DescribeShape(),
             options.Id.IsNone ? "random server ids" : "fixed server ids",
@@ -51,7 +54,7 @@ internal sealed class WorldDescription(World world, SeedRun run)
             string.Create(culture,
                 $"{options.TrailingEntries} trailing entries, snapshot chunks of {options.SnapshotChunkBytes} bytes"),
             string.Create(culture, $"log segments of {options.SegmentBytes} bytes, appends of up to {options.AppendEntriesMax} "
-                + $"entries or {options.AppendBytesMax} bytes, {options.InflightAppendsMax} in flight"),
+                + $"entries or {options.AppendBytesMax} bytes{(IsBuiltIn ? $", {options.InflightAppendsMax} in flight" : "")}"),
             string.Create(culture, $"at most {options.UncommittedEntriesMax} uncommitted entries"),
             string.Create(culture, $"{options.LogMemoryBytes} bytes of log in memory"),
             string.Create(culture, $"fault duration {FaultInjector.MeanDurationOf(world.Seed, run.Plan).Rounded()}"),

@@ -142,6 +142,7 @@ internal sealed class World : IReadOnlyWorld
         Acknowledged = Calls.Acknowledged,
         Faults = Faults,
         Violation = Loop.Violation,
+        Engine = Options.Engine,
         Elections = 0,
         Asked = [],
         Traits = "",

@@ -30,6 +30,9 @@ internal static class CampaignChecks
         return isExpected ? reached.Missing : [];
     }
 
+    /// <summary>Whether an engine can reach all states. Many are defined by the messages and roles of the built-in one.</summary>
+    public static bool RequiresStates(string engine) => engine is SimEngine.BuiltInName;
+
     /// <summary>Reports requested seeds that have no result, such as those that hung; returns the exit code.</summary>
     public static int RequireSeeds(CampaignRecord record, Action<string> report)
     {
@@ -68,7 +71,7 @@ internal static class CampaignChecks
         }
 
         // The same holds for a state that none of a very large number of worlds has reached.
-        IReadOnlyList<SimState> unreached = isDefaultShape
+        IReadOnlyList<SimState> unreached = isDefaultShape && RequiresStates(record.Engine)
             ? MissingStates(campaign.Reached, campaign.Worlds, record.Faults, record.Duration)
             : [];
         if (unreached.Count > 0)

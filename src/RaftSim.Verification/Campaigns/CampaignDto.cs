@@ -26,6 +26,10 @@ internal sealed record CampaignDto
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Variables { get; init; }
 
+    // Left out for the built-in engine.
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Engine { get; init; }
+
     public required IReadOnlyList<string> Seeds { get; init; }
 
     // Files of earlier versions do not have this.
@@ -76,6 +80,7 @@ internal sealed record CampaignDto
             Duration = record.Duration.ToString(),
             Faults = record.Faults.ToString(),
             Variables = record.HasVariables,
+            Engine = record.Engine is SimEngine.BuiltInName ? null : record.Engine,
             Seeds = [.. record.Seeds.Ranges.Select(SeedSet.Describe)],
             Requested = [.. record.Requested.Ranges.Select(SeedSet.Describe)],
             Worlds = campaign.Worlds,
@@ -107,6 +112,7 @@ internal sealed record CampaignDto
             "a value is null or missing");
         Require(RaftSim.Duration.TryParse(Duration, out Duration duration, out _), $"Duration \"{Duration}\" is not a duration");
         Require(FaultPlan.TryParse(Faults, out FaultPlan faults, out string reason), $"Faults \"{Faults}\": {reason}");
+        Require(Engine is null || SimEngine.Names.Contains(Engine, StringComparer.Ordinal), $"there is no engine \"{Engine}\"");
         CampaignRecord record = new()
         {
             Program = Program,
@@ -115,6 +121,7 @@ internal sealed record CampaignDto
             Duration = duration,
             Faults = faults,
             HasVariables = Variables,
+            Engine = Engine ?? SimEngine.BuiltInName,
         };
         Read(nameof(Seeds), Seeds, record.Seeds);
         Read(nameof(Requested), Requested, record.Requested);

@@ -26,6 +26,9 @@ internal sealed partial class CampaignRecord
     /// <summary>The faults that could be injected.</summary>
     public required FaultPlan Faults { get; init; }
 
+    /// <summary>The name of the worlds' engine.</summary>
+    public string Engine { get; init; } = SimEngine.BuiltInName;
+
     /// <summary>Whether the worlds ran with <c>--variables</c>.</summary>
     internal bool HasVariables { get; init; }
 
@@ -135,7 +138,8 @@ internal sealed partial class CampaignRecord
 
     private string WorldFlags =>
         (Servers is { } servers ? $" --servers {servers}" : "") + (Zones is { } zones ? $" --zones {zones}" : "")
-            + $" --duration {Duration} --faults {Faults}" + (HasVariables ? " --variables" : "");
+            + $" --duration {Duration} --faults {Faults}" + (HasVariables ? " --variables" : "")
+            + (Engine is SimEngine.BuiltInName ? "" : $" --engine {Engine}");
 
     [JsonSerializable(typeof(CampaignDto), GenerationMode = JsonSourceGenerationMode.Metadata)]
     private sealed partial class RecordJson : JsonSerializerContext;

@@ -11,8 +11,14 @@ public sealed class TidySourceTests
     // Go parses the fraction of a duration as a double, and so must this file. TidySignatureTests lists the members.
     private const string DurationText = "src/RaftSim.Core/Common/Time/DurationText.cs";
 
+    private const string RuntimeInternals = "src/RaftSim.Simulation/Hardware/Threading/RuntimeInternals.cs";
+
+    // The runtime knows this attribute by its full name.
+    private const string AccessAttribute = "src/RaftSim.Simulation.DotNext/Rewriting/IgnoresAccessChecksToAttribute.cs";
+
     private static readonly string[] _everything = ["src", "tests", "benchmarks"];
-    private static readonly string[] _simulation = ["src/RaftSim.Simulation", "src/RaftSim.Verification", "src/RaftSim.WhatIf"];
+    private static readonly string[] _simulation =
+        ["src/RaftSim.Simulation", "src/RaftSim.Simulation.DotNext", "src/RaftSim.Verification", "src/RaftSim.WhatIf"];
 
     // Lines are short enough for a review with two versions side by side.
     [Fact]
@@ -42,11 +48,24 @@ public sealed class TidySourceTests
     [Fact]
     public void The_simulator_reads_codes_and_no_texts() => AssertRule(
         SourceRules.ReadTexts,
-        "src/RaftSim.Simulation/Checkers", "src/RaftSim.Simulation/Faults");
+        "src/RaftSim.Simulation/Checkers", "src/RaftSim.Simulation/Faults", "src/RaftSim.Simulation.DotNext/Checkers");
 
     // Every random decision has a named key, so that DrawKeyTests finds keys that are used twice.
     [Fact]
     public void Every_random_decision_has_a_named_key() => AssertRule(SourceRules.UnnamedKeys, _simulation);
+
+    // A new version of .NET can then break only one file, whose self-test says so.
+    [Fact]
+    public void One_file_of_the_simulator_uses_private_members_of_dotnet() => Assert.Equal(
+        [RuntimeInternals],
+        SourceTree.Files(_simulation).Where(file => SourceRules.PrivateMemberUses(file, SourceTree.Lines(file)).Any()));
+
+    // LayeringRules keeps the simulator out of the libraries for servers. The command has both.
+    [Fact]
+    public void Only_a_simulation_reaches_those_members() => Assert.Equal(
+        ["src/RaftSim.Cli/Commands/Simulate/SimulatedEngines.cs"],
+        SourceTree.Files("src").Except([.. SimulatedThreading.Files, .. SourceTree.Files("src/RaftSim.Simulation.DotNext")])
+            .Where(file => TypeNames.UsedIn(SourceTree.Lines(file)).Contains(nameof(RuntimeInternals))));
 
     [Fact]
     public void Nothing_names_the_machine_it_was_written_on()
@@ -56,7 +75,8 @@ public sealed class TidySourceTests
     }
 
     [Fact]
-    public void Namespaces_follow_the_directories() => AssertRule(SourceRules.OtherNamespace, "src");
+    public void Namespaces_follow_the_directories() =>
+        AssertRule(SourceRules.OtherNamespace, SourceTree.Files("src").Where(file => file != AccessAttribute));
 
     [Fact]
     public void The_name_of_a_test_is_a_sentence() => AssertRule(SourceRules.TestsWithoutSentence, "tests");

@@ -72,7 +72,7 @@ internal static class MergeCommand
         terminal.Out.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"{merged.Campaign.Worlds} seeds, {merged.Campaign.Simulated.Nanos / 3.6e12:F1} h simulated"));
-        CampaignReport.Print(merged.Campaign, merged.Faults, terminal.Out);
+        CampaignReport.Print(merged, terminal.Out);
         return exitCode;
     }
 

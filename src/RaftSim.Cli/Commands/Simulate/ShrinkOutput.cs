@@ -3,6 +3,7 @@ using RaftSim.Cli.Output;
 using RaftSim.Cli.Processes;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Shrinking;
+using RaftSim.Verification.Variables;
 
 namespace RaftSim.Cli.Commands;
 
@@ -16,7 +17,7 @@ internal static class ShrinkOutput
 
     /// <summary>Returns the command that runs a scenario.</summary>
     public static string ReplayCommand(string file, SimulationRequest request) =>
-        ProgramInfo.CommandLineFor($"simulate --scenario {ProgramInfo.Quote(file)}{request.AdjustOption}");
+        ProgramInfo.CommandLineFor($"simulate --scenario {ProgramInfo.Quote(file)}{request.AdjustOptions}");
 
     /// <summary>Creates the output directory, if one was requested, before anything runs.</summary>
     public static void CreateDirectory(string? directory, Terminal terminal)
@@ -67,14 +68,17 @@ internal static class ShrinkOutput
 
         string path = OptionFile.PathOf(directory, terminal.CurrentDirectory);
         string name = string.Create(CultureInfo.InvariantCulture, $"seed-{result.Seed}");
-        string hint = request.Adjust is null ? "" : $"# Run this with{request.AdjustOption}.\n";
+        string hint = request.HasVariables ? $"# Run this with{VariableWorld.Option}.\n" : "";
         File.WriteAllText(Path.Combine(path, $"{name}.scenario"), hint + shrunk.ToScenario());
 
         // A generated test could not express the adjusted options of such a world.
-        if (request.Adjust is null)
+        if (!request.HasVariables)
         {
             File.WriteAllText(
-                Path.Combine(path, string.Create(CultureInfo.InvariantCulture, $"Seed{result.Seed}Tests.cs")), shrunk.ToTest());
+                Path.Combine(path, string.Create(CultureInfo.InvariantCulture, $"Seed{result.Seed}Tests.cs")),
+                request.Engine.IsBuiltIn
+                    ? shrunk.ToTest()
+                    : shrunk.ToTest($".Run(adjust: options => options with {{ Engine = {request.Engine.Code} }})"));
         }
 
         using (StreamWriter trace = new(Path.Combine(path, $"{name}.trace")))

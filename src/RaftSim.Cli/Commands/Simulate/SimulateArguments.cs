@@ -43,11 +43,16 @@ internal sealed record SimulationRequest(
     /// <summary>Whether the servers run the variable store, with clients that use its locks.</summary>
     public bool HasVariables { get; init; }
 
-    /// <summary>Changes the options of a world; <see langword="null"/> for no change.</summary>
-    public Func<SimOptions, SimOptions>? Adjust => HasVariables ? VariableWorld.Adjust : null;
+    /// <summary>The engine of the servers.</summary>
+    public SimEngine Engine { get; init; } = SimEngine.Builtin;
 
-    /// <summary>The command-line option that reproduces <see cref="Adjust"/>.</summary>
-    public string AdjustOption => HasVariables ? VariableWorld.Option : "";
+    /// <summary>Changes the options of a world; <see langword="null"/> for no change.</summary>
+    public Func<SimOptions, SimOptions>? Adjust => AdjustOptions.Length == 0
+        ? null
+        : options => (HasVariables ? VariableWorld.Adjust(options) : options) with { Engine = Engine };
+
+    /// <summary>The command-line options that reproduce <see cref="Adjust"/>, each after a space.</summary>
+    public string AdjustOptions => (HasVariables ? VariableWorld.Option : "") + (Engine.IsBuiltIn ? "" : $" --engine {Engine}");
 
     /// <summary>Latency bounds, checked for a single world or across all worlds of a range.</summary>
     public IReadOnlyList<Requirement> Requirements { get; init; } = [];
@@ -97,7 +102,7 @@ internal sealed record SimulationRequest(
             size += string.Create(culture, $" --zones {zones}");
         }
 
-        string extraOptions = AdjustOption + (Twice ? TwiceOption : "");
+        string extraOptions = AdjustOptions + (Twice ? TwiceOption : "");
         return string.Create(culture, $"simulate --seed {seed}{size} --duration {Duration} --faults {Faults}{extraOptions}");
     }
 
@@ -105,7 +110,7 @@ internal sealed record SimulationRequest(
     public SimWorld CreateWorld(ulong seed, TextWriter? trace = null)
     {
         SimOptions Prepare(SimOptions drawn) => (Adjust?.Invoke(drawn) ?? drawn) with { IsInCampaign = IsRange };
-        SimWorld world = SwarmWorlds.MakeSwarm(seed, Servers, Zones, Faults, SwarmTraits.None, Prepare).AdjustedBy(AdjustOption);
+        SimWorld world = SwarmWorlds.MakeSwarm(seed, Servers, Zones, Faults, SwarmTraits.None, Prepare).AdjustedBy(AdjustOptions);
         world.Trace = trace;
         return IsRange ? world.WithStateCoverage() : world.WithRequirements(Requirements);
     }
@@ -128,7 +133,8 @@ internal sealed record SimulateArguments(
     string? Hashes,
     string? Shard,
     string? Results,
-    bool Variables)
+    bool Variables,
+    string? Engine)
 {
     /// <summary>Parses the options. If one is invalid, returns false and a one-line error with the value and the rule.</summary>
     public bool TryRead(out SimulationRequest request, out string error)
@@ -148,8 +154,8 @@ internal sealed record SimulateArguments(
             bool isValid = Array.TrueForAll(conflicting, static value => value is null) && !Twice && Require.Count == 0;
             error = isValid
                 ? ""
-                : $"--scenario {Scenario}: the file defines the whole run; only --trace, --html, --shrink and --variables can be "
-                    + "used with it";
+                : $"--scenario {Scenario}: the file defines the whole run; only --trace, --html, --shrink, --variables and "
+                    + "--engine can be used with it";
             return isValid;
         }
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Completions;
 using System.Globalization;
 using RaftSim.Cli.Campaigns;
 using RaftSim.Cli.Commands.WhatIf;
@@ -57,6 +58,13 @@ public static class SimulateCommand
     private static readonly Option<bool> _variables = new("--variables")
     {
         Description = "Runs the variable store. Clients write variables and compete for locks, and their results are checked.",
+    };
+
+    private static readonly Option<string?> _engine = new("--engine")
+    {
+        Description = "The consensus engine: builtin (default) or dotnext. Only the portable build simulates dotnext.",
+        HelpName = "NAME",
+        CompletionSources = { static _ => SimEngine.Names.Select(static name => new CompletionItem(name)) },
     };
 
     private static readonly Option<string?> _trace = new("--trace")
@@ -125,9 +133,10 @@ public static class SimulateCommand
             + "Examples:\n"
             + "  raftsim simulate --seed 42 --faults crash,partition,drop --html run.html\n"
             + "  raftsim simulate --seeds 1..1000 --servers 5 --faults crash,partition\n"
+            + "  raftsim simulate --seeds 1..100 --engine dotnext\n"
             + "  raftsim simulate --seed 7 --duration 10m --shrink failure")
         {
-            _seed, _seeds, _servers, _zones, _duration, _faults, _variables, _trace, _html, _scenario, _shrink, _twice,
+            _seed, _seeds, _servers, _zones, _duration, _faults, _engine, _variables, _trace, _html, _scenario, _shrink, _twice,
             _require, _hashes, _shard, _results, MergeCommand.Create(terminal),
         };
         command.SetAction(result => Run(
@@ -147,7 +156,8 @@ public static class SimulateCommand
                 result.GetValue(_hashes),
                 result.GetValue(_shard),
                 result.GetValue(_results),
-                result.GetValue(_variables)),
+                result.GetValue(_variables),
+                result.GetValue(_engine)),
             terminal));
         return command;
     }
@@ -159,10 +169,15 @@ public static class SimulateCommand
             throw new UsageException(error);
         }
 
+        if (arguments.Engine is { } engine)
+        {
+            request = request with { Engine = SimulatedEngines.Find(engine, $"--engine \"{engine}\"") };
+        }
+
         ShrinkOutput.CreateDirectory(request.ShrinkDirectory, terminal);
         if (arguments.Scenario is { } file)
         {
-            return RunScenario(file, request, terminal);
+            return RunScenario(file, arguments.Engine, request, terminal);
         }
 
         // A range with one seed is still a range, because the options decide what is printed.
@@ -191,7 +206,7 @@ public static class SimulateCommand
         return RunSingleWorld(single, request, page, terminal);
     }
 
-    private static int RunScenario(string file, SimulationRequest request, Terminal terminal)
+    private static int RunScenario(string file, string? engineOption, SimulationRequest request, Terminal terminal)
     {
         string text = OptionFile.WithPath("--scenario", file, terminal.CurrentDirectory, InputText.ReadFile);
         if (!SimScenario.TryRead(text, null, out SimScenario scenario, out ScenarioMistake? parseError))
@@ -203,6 +218,13 @@ public static class SimulateCommand
         {
             throw new UsageException($"--scenario {file}: product {scenario.Cluster.Product.Keyword()}: simulate tests only "
                 + $"RaftSim's servers; use {ProgramInfo.CommandLineFor($"what-if {ProgramInfo.Quote(file)}")}");
+        }
+
+        if (scenario.Engine is { } engine)
+        {
+            request = engineOption is null || string.Equals(engineOption, engine, StringComparison.Ordinal)
+                ? request with { Engine = SimulatedEngines.Find(engine, $"--scenario {file}: engine {engine}") }
+                : throw new UsageException($"--engine \"{engineOption}\": {file} has the line 'engine {engine}': remove either");
         }
 
         using TextWriter? trace = Open("--trace", request.TraceFile, terminal);

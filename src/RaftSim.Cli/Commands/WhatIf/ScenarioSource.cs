@@ -77,7 +77,10 @@ internal sealed class ScenarioSource
     {
         if (SimScenario.TryRead(Lines, cluster, out SimScenario scenario, out ScenarioMistake? error))
         {
-            return scenario;
+            return scenario.Engine is null or SimEngine.BuiltInName
+                ? scenario
+                : throw new WhatIfException($"{_source}: engine {scenario.Engine}: what-if simulates only the built-in engine: "
+                    + "remove that line, or run the file with 'raftsim simulate --scenario'");
         }
 
         int fileLineCount = FileLines.Count();

@@ -19,7 +19,7 @@ internal sealed partial class ScenarioParser
 
     private LineError? RequireModelled(ScenarioLine line)
     {
-        bool needsWorld = line.Words[0] is "swarm" or "calm" or "only" or "planned" or "require" or "leader-priority"
+        bool needsWorld = line.Words[0] is "swarm" or "calm" or "only" or "planned" or "require" or "leader-priority" or "engine"
             || (line.Words[0] is "faults" && Scenario.Faults.ToString() is not "none");
         return needsWorld && Scenario.Cluster.Product != Product.RaftSim
             ? $"{line.Words[0]} is not modelled for {Scenario.Cluster.Product.Title()}: it needs product raftsim"

@@ -15,7 +15,7 @@ internal sealed partial class ScenarioParser(SimScenario? template = null)
     private static readonly string[] _usages =
     [
         "seed N", "servers N", "servers NAME NAME...", "product raftsim|nomad|nomad-enterprise", "timing SETTING=VALUE...",
-        "leads WHO", "waiting WHO... [healthy TIME]", "just-died WHO...",
+        "engine builtin|dotnext", "leads WHO", "waiting WHO... [healthy TIME]", "just-died WHO...",
         "faults LIST", "swarm", "zones N", "calm TRAITS", "requests every TIME", "requests none",
         "for TIME", "planned TIME", "require BOUND", "settled", "zone ZONE WHO...", "version V [WHO...]",
         "upgrade-version V [WHO...]", "name NAME WHO", "replica WHO...", "down WHO...", "autopilot SETTING=VALUE...",
@@ -92,6 +92,8 @@ internal sealed partial class ScenarioParser(SimScenario? template = null)
                 return ReadNames(words[1..]);
             case ["product", _, ..]:
                 return ReadProduct(words[1..]);
+            case ["engine", string value]:
+                return ReadEngine(value);
             case ["zones", string value]:
                 return ReadZones(value);
             case ["faults", string value]:
@@ -194,6 +196,14 @@ internal sealed partial class ScenarioParser(SimScenario? template = null)
         }
 
         return null;
+    }
+
+    private LineError? ReadEngine(string name)
+    {
+        Scenario = Scenario with { Engine = name.ToLowerInvariant() };
+        return SimEngine.Names.Contains(Scenario.Engine, StringComparer.Ordinal)
+            ? null
+            : new($"must be {string.Join(" or ", SimEngine.Names)}", name, SimEngine.Names);
     }
 
     // Nomad can need more than a minute to notice that a server has failed.

@@ -52,6 +52,9 @@ public sealed record SimScenario
     /// <summary>The time bounds that the run must meet. Default: none.</summary>
     public IReadOnlyList<Requirement> Requirements { get; init; } = [];
 
+    /// <summary>The name of the engine that the options must have; <see langword="null"/>: any.</summary>
+    internal string? Engine { get; init; }
+
     /// <summary>The decisions of the seed that take effect; <see langword="null"/>: all.</summary>
     internal IReadOnlyList<Decision>? Only { get; init; }
 
@@ -138,7 +141,9 @@ public sealed record SimScenario
     }
 
     /// <summary>Creates the world, which must then run for <see cref="Duration"/>.</summary>
-    /// <exception cref="InvalidOperationException">The scenario is about another product than RaftSim.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The scenario is about another product than RaftSim, or names another engine than the options have.
+    /// </exception>
     /// <param name="trace">Receives a trace of all events. Default: no trace.</param>
     /// <param name="adjust">Changes the options of the world, such as its checkers. Default: no change.</param>
     public SimWorld World(TextWriter? trace = null, Func<SimOptions, SimOptions>? adjust = null)
@@ -149,10 +154,10 @@ public sealed record SimScenario
                 $"product {Cluster.Product.Keyword()}: only RaftSim's servers run in a world; use raftsim what-if");
         }
 
-        Func<SimOptions, SimOptions> adjustOptions = adjust ?? (options => options);
+        SimOptions Adjust(SimOptions options) => RequireEngine(adjust is null ? options : adjust(options));
         SimWorld world = IsSwarm
-            ? SwarmWorlds.MakeSwarm(Seed, Servers, Zones, Faults, Calm, adjustOptions)
-            : new SimWorld(Seed, ServerCount, adjustOptions(Cluster.Options(ServerCount))).WithFaults(Faults)
+            ? SwarmWorlds.MakeSwarm(Seed, Servers, Zones, Faults, Calm, Adjust)
+            : new SimWorld(Seed, ServerCount, Adjust(Cluster.Options(ServerCount))).WithFaults(Faults)
                 .WithWorkload(Workload.None);
         if (RequestGap is { } gap)
         {
@@ -192,6 +197,7 @@ public sealed record SimScenario
         string[]? names = IsSwarm ? null : Cluster.ListedNames(ServerCount - Cluster.Added);
         AddIf(names is not null, $"servers {string.Join(' ', names ?? [])}");
         AddIf(names is null && Servers is not null, string.Create(culture, $"servers {Servers}"));
+        AddIf(Engine is not null, $"engine {Engine}");
         AddIf(IsSwarm, "swarm");
         AddIf(Zones is not null, string.Create(culture, $"zones {Zones}"));
         lines.AddRange(Cluster.Format(ServerCount - Cluster.Added));
@@ -221,4 +227,11 @@ public sealed record SimScenario
             }
         }
     }
+
+    // The library cannot choose an engine by its name, because that engine's package may be absent.
+    private SimOptions RequireEngine(SimOptions options) =>
+        Engine is null || string.Equals(Engine, options.Engine?.Name, StringComparison.Ordinal)
+            ? options
+            : throw new InvalidOperationException(
+                $"engine {Engine}: the options have the engine {options.Engine}: set SimOptions.Engine in the argument 'adjust'");
 }

@@ -10,16 +10,15 @@ internal static class ServiceReport
 
     /// <summary>Returns the exception for a failed run.</summary>
     /// <param name="result">The result of the run.</param>
-    /// <param name="engine">Its engine.</param>
     /// <param name="commands">The commands that it applied.</param>
     /// <param name="shrunk">The shrunk run; null if its seed did not fail again.</param>
-    public static SimulationFailedException Of(
-        SimulationResult result, SimEngine engine, IReadOnlyList<SimCommand> commands, ShrunkRun? shrunk)
+    public static SimulationFailedException Of(SimulationResult result, IReadOnlyList<SimCommand> commands, ShrunkRun? shrunk)
     {
         List<string> lines =
         [
             $"seed {result.Seed}: {result.Verdict}",
-            $"replay: Run(seeds: 1, firstSeed: {result.Seed}){(engine.IsBuiltIn ? "" : $", with Engine = {engine.Code}")}",
+            $"replay: Run(seeds: 1, firstSeed: {result.Seed})"
+                + (result.Engine.IsBuiltIn ? "" : $", with Engine = {result.Engine.Code}"),
             .. shrunk is null
                 ? ["not shrunk: the seed did not fail again, so the run depends on a clock, random numbers or shared state"]
                 : DescribeShrunk(shrunk),

@@ -100,7 +100,9 @@ public sealed class CampaignChecksTests
     private static string[] UncheckedLines(SimCampaign campaign)
     {
         using StringWriter output = new() { NewLine = "\n" };
-        CampaignReport.Print(campaign, FaultPlan.None, output);
+        CampaignRecord record = new() { Program = "1", Duration = Duration.Seconds(1), Faults = FaultPlan.None };
+        record.Campaign.Add(campaign);
+        CampaignReport.Print(record, output);
         return [.. output.ToString().Split('\n').Where(line => line.Contains("not checked", StringComparison.Ordinal))];
     }
 

@@ -28,7 +28,7 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Equal("passed: no violations", lines[1]);
         Assert.Matches("^replay: dotnet run --project src/RaftSim.Cli -- simulate --seed 42 .* --duration 3s ", lines[2]);
         Assert.Matches("^[0-9]+ servers, [.0-9]+s of virtual time, ", lines[3]);
-        Assert.Contains(lines, line => line.StartsWith("setup: election timeout ", StringComparison.Ordinal));
+        Assert.Contains(lines, line => line.StartsWith("setup: engine builtin, election timeout ", StringComparison.Ordinal));
         Assert.Matches("^trace [0-9a-f]{32}$", lines[^1]);
     }
 
@@ -177,7 +177,9 @@ public sealed class SimulateCommandTests : IDisposable
     [InlineData("simulate --seed 1 --seeds 1..2", "specify one of --seed N, --seeds A..B and --scenario FILE")]
     [InlineData(
         "simulate --seed 1 --scenario s",
-        "--scenario s: the file defines the whole run; only --trace, --html, --shrink and --variables can be used with it")]
+        "--scenario s: the file defines the whole run; only --trace, --html, --shrink, --variables and --engine can be used "
+        + "with it")]
+    [InlineData("simulate --seed 1 --engine raft", "--engine \"raft\": must be builtin or dotnext")]
     [InlineData("simulate --seed x", "--seed x: must be a whole number from 0 to 18446744073709551615")]
     [InlineData("simulate --seed -1", "--seed -1: must be a whole number from 0 to 18446744073709551615")]
     [InlineData(
