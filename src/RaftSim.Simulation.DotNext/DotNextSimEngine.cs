@@ -24,12 +24,12 @@ internal sealed class DotNextSimEngine : SimEngine
 
     internal override IChecker[] NewCheckers(IReadOnlyWorld world)
     {
-        LoggedMembers members = new();
+        LoggedMembers members = new(world);
         ElectedByMembers elections = new(world, members);
         return
         [
             members, elections, new CommittedOnMembers(world, members, elections), new DurableResponses(world),
-            new WholeMessages(), new LeadersStepDown(world, members),
+            new WholeMessages(), new LeadersStepDown(world, members), new ConfirmedReads(world, members),
         ];
     }
 }

@@ -9,6 +9,9 @@ internal interface IObservedLog
     /// <summary>The last index whose entry is only on disk; <see cref="EntryAt"/> returns later ones.</summary>
     LogIndex UnloadedThrough { get; }
 
+    /// <summary>A configuration that this leader has proposed, and that <see cref="Status"/> shows only once committed.</summary>
+    (LogIndex Index, Configuration Configuration)? HiddenProposal => null;
+
     /// <summary>Whether anything that the checkers inspect differs from an earlier status.</summary>
     bool HasChangedSince(in RaftStatus status);
 

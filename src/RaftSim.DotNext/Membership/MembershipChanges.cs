@@ -34,6 +34,7 @@ namespace RaftSim.DotNext;
 internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration committed, Term term, ServerOptions options)
 {
     private Configuration? _proposed;
+    private bool _isPromotion;
 
     // The member list that has not taken effect yet, and the configuration to append after it.
     private (long Index, NamedConfiguration? Next)? _pendingChange;
@@ -44,9 +45,14 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
     /// <summary>Whether a member list change is in progress. Nothing may be appended meanwhile.</summary>
     public bool IsChangingMembers => _pendingChange is not null;
 
-    /// <summary>The configuration that the server has proposed, until it is committed.</summary>
-    public (LogIndex Index, Configuration Configuration)? Proposed =>
-        _proposed is not null && LastIndex > committed.Index ? (LastIndex, _proposed) : null;
+    /// <summary>
+    /// The configuration that the server has proposed, until it is committed. A promotion is left out, so that the configuration
+    /// never overstates the failure tolerance.
+    /// </summary>
+    public (LogIndex Index, Configuration Configuration)? Proposed => _isPromotion ? null : Pending;
+
+    /// <summary>The configuration that <see cref="Proposed"/> leaves out.</summary>
+    public (LogIndex Index, Configuration Configuration)? PendingPromotion => _isPromotion ? Pending : null;
 
     /// <summary>
     /// The next change needed to make the configuration's voters match DotNext's members. Promotions come first.
@@ -76,6 +82,9 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
             return demotion;
         }
     }
+
+    private (LogIndex Index, Configuration Configuration)? Pending =>
+        _proposed is not null && LastIndex > committed.Index ? (LastIndex, _proposed) : null;
 
     private MemberList Members => node.Members.List;
 
@@ -114,9 +123,8 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
             result = unrecorded is null ? ChangeSuffrage(next, now) : ProposeResult.ChangePending;
         }
 
-        // A promotion becomes visible only once it is committed, so that the configuration never overstates the failure
-        // tolerance.
-        _proposed = result == ProposeResult.Accepted && change.Kind != ConfigurationChangeKind.Promote ? changed : null;
+        _proposed = result == ProposeResult.Accepted ? changed : null;
+        _isPromotion = change.Kind == ConfigurationChangeKind.Promote;
         return result;
     }
 

@@ -7,9 +7,10 @@ namespace RaftSim.Simulation.DotNext;
 
 /// <summary>
 /// Follows the member lists and configurations in each server's log, and tells by which members it may count a majority. It
-/// checks how they follow each other: see <see cref="MembershipChanges"/>.
+/// checks that a list differs from the previous one by at most one server, and that whoever has a change has committed the
+/// previous one: see <see cref="MembershipChanges"/>.
 /// </summary>
-internal sealed class LoggedMembers : IChecker
+internal sealed class LoggedMembers(IReadOnlyWorld world) : IChecker
 {
     private readonly PerServer<List<Change>> _changes = new(static _ => []);
     private readonly Dictionary<string, DiskId> _disks = new(StringComparer.Ordinal);
@@ -19,7 +20,8 @@ internal sealed class LoggedMembers : IChecker
 
     public bool? HasJudged { get; private set; } = false;
 
-    public void Stopped(int server) => _changes[server].Clear();
+    /// <summary>When the <see cref="Candidates"/> of any server last changed.</summary>
+    public Duration ChangedAt { get; private set; }
 
     public void Observe(in ServerObservation observation)
     {
@@ -37,6 +39,7 @@ internal sealed class LoggedMembers : IChecker
         while (changes.Count > 0 && changes[^1].Index >= observation.ChangedFrom)
         {
             changes.RemoveAt(changes.Count - 1);
+            ChangedAt = world.Now;
         }
 
         for (LogIndex index = observation.ChangedFrom; index <= observation.Log.LastIndex; index = index.Next)
@@ -49,13 +52,11 @@ internal sealed class LoggedMembers : IChecker
                     _disks[name] = server.Disk;
                 }
 
-                changes.Add(new(index, Members: null));
+                Add(observation, new(index, Members: null));
             }
             else if (EntryKinds.IsMemberList(entry))
             {
-                DiskId[] members = [.. MemberList.Decode(entry.Payload).Names.Select(name => _disks[name])];
-                RequireSingleChange(observation.Server, index, members);
-                changes.Add(new(index, members));
+                Add(observation, new(index, [.. MemberList.Decode(entry.Payload).Names.Select(name => _disks[name])]));
             }
         }
     }
@@ -93,15 +94,45 @@ internal sealed class LoggedMembers : IChecker
     private DiskId[] ListAt(List<Change> changes, int last) =>
         changes.Take(last + 1).LastOrDefault(static change => change.Members is not null).Members ?? _initial;
 
-    private void RequireSingleChange(int server, LogIndex index, DiskId[] members)
+    // A leader's term begins with a no-op. An offline recovery appends only its changes, whatever the previous ones are.
+    private static bool IsFromLeader(ReplicaLog log, LogIndex index)
     {
-        DiskId[] before = ListAt(_changes[server], _changes[server].Count - 1);
-        int difference = members.Except(before).Count() + before.Except(members).Count();
-        HasJudged |= difference > 0;
-        if (difference > 1)
+        LogIndex before = index.Previous;
+        while (before > LogIndex.Zero && log.EntryAt(before) is var entry
+            && (entry.Kind == EntryKind.Configuration || EntryKinds.IsMemberList(entry)))
+        {
+            before = before.Previous;
+        }
+
+        return log.TermAt(before) == log.TermAt(index);
+    }
+
+    private void Add(in ServerObservation observation, Change change)
+    {
+        List<Change> changes = _changes[observation.Server];
+        if (changes.Count > 0 && IsFromLeader(observation.Log, change.Index))
+        {
+            RequireSingleChange(observation.Server, changes, change);
+        }
+
+        changes.Add(change);
+        ChangedAt = world.Now;
+    }
+
+    private void RequireSingleChange(int server, List<Change> changes, Change next)
+    {
+        HasJudged = true;
+        if (world.Node(server).Consensus!.CommitPosition?.Index < changes[^1].Index)
         {
             throw new ViolationException(
-                Name, $"the member list at index {index} of server {server} differs from the previous one in {difference} servers");
+                Name, $"server {server} has the change at index {next.Index}, but has not committed that at {changes[^1].Index}");
+        }
+
+        DiskId[] before = ListAt(changes, changes.Count - 1);
+        if (next.Members?.Except(before).Concat(before.Except(next.Members)).Count() is > 1 and int difference)
+        {
+            throw new ViolationException(
+                Name, $"the member list at index {next.Index} of server {server} adds or removes {difference} servers at once");
         }
     }
 

@@ -118,7 +118,7 @@ internal sealed class BuiltInCheckers(World world)
         SnapshotSaveChecker saves = new(world, History, settings, records, Commands);
         return
         [
-            new ReadsSeeCommits(History), new OperatorReplyChecker(History, _lastObserved), new ReadQuorum(world),
+            new ReadsSeeCommits(History), new OperatorReplyChecker(History, _lastObserved), .. IfBuiltIn(new ReadQuorum(world)),
             replies, .. replies.ReplyCheckers,
             records, new TokenAuthChecker(History, records), saves, new RestoreReplyChecker(world, History, saves),
         ];

@@ -44,7 +44,9 @@ internal sealed class WorldCheckers(WorldListeners listeners)
 
     private static void Subscribe(IChecker checker, ServerListeners to)
     {
-        to.Observe += IfImplemented<Listener<ServerObservation>>(checker.Observe);
+        to.Observe += checker is IAutopilotStepChecker
+            ? (in observation) => checker.Observe(observation.WithProposals())
+            : IfImplemented<Listener<ServerObservation>>(checker.Observe);
         to.Stopped += IfImplemented<Action<int>>(checker.Stopped);
         to.Sent += IfImplemented<Listener<int, Envelope>>(checker.Sent);
         to.Received += IfImplemented<Listener<int, Envelope>>(checker.Received);

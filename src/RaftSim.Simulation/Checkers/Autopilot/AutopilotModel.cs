@@ -12,7 +12,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <param name="settings">The history of the autopilot settings.</param>
 /// <param name="contacts">The contacts between the servers, and the state of a leader's autopilot.</param>
 /// <param name="registry">The actual properties of the servers.</param>
-internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts, ServerRegistry registry) : IChecker
+internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts, ServerRegistry registry) : IAutopilotStepChecker
 {
     private readonly PerServer<LeaderState> _leaders = new(_ => new LeaderState());
 

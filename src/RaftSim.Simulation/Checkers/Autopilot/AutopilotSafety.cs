@@ -16,7 +16,8 @@ namespace RaftSim.Simulation.Checkers;
 /// <param name="health">The health of the servers, and how long they have had it.</param>
 /// <param name="registry">The actual properties of the servers.</param>
 internal sealed class AutopilotSafety(
-    AutopilotModel model, SettingsHistory settings, Contacts contacts, HealthAccuracy health, ServerRegistry registry) : IChecker
+    AutopilotModel model, SettingsHistory settings, Contacts contacts, HealthAccuracy health, ServerRegistry registry)
+    : IAutopilotStepChecker
 {
     /// <inheritdoc/>
     public string Name => "autopilot-safety";

@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Checkers;
 /// Source: docs/reference/AUTOPILOT.md, "Rules" and "Upgrade migration".
 /// </summary>
 /// <param name="model">The reference model of autopilot.</param>
-internal sealed class AutopilotStepOrder(AutopilotModel model) : IChecker
+internal sealed class AutopilotStepOrder(AutopilotModel model) : IAutopilotStepChecker
 {
     /// <inheritdoc/>
     public string Name => "steps-in-order";

@@ -10,7 +10,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <param name="model">The reference model of autopilot.</param>
 /// <param name="contacts">Tracks the last contact between servers.</param>
 /// <param name="registry">Knows which servers are up.</param>
-internal sealed class QuorumPreservation(AutopilotModel model, Contacts contacts, ServerRegistry registry) : IChecker
+internal sealed class QuorumPreservation(AutopilotModel model, Contacts contacts, ServerRegistry registry) : IAutopilotStepChecker
 {
     /// <inheritdoc/>
     public string Name => "quorum-kept";

@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Checkers;
 /// next upgrade would lose voters. Source: docs/reference/AUTOPILOT.md, "Upgrade in place".
 /// </summary>
 /// <param name="model">The reference model of autopilot.</param>
-internal sealed class RecordedVoterTarget(AutopilotModel model) : IChecker
+internal sealed class RecordedVoterTarget(AutopilotModel model) : IAutopilotStepChecker
 {
     /// <inheritdoc/>
     public string Name => "voters-recorded";

@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Checkers;
 /// docs/reference/AUTOPILOT.md, "Upgrade migration".
 /// </summary>
 /// <param name="model">The reference model of autopilot.</param>
-internal sealed class TolerancePreservation(AutopilotModel model) : IChecker
+internal sealed class TolerancePreservation(AutopilotModel model) : IAutopilotStepChecker
 {
     /// <inheritdoc/>
     public string Name => "tolerance-kept";

@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Checkers;
 /// docs/reference/AUTOPILOT.md, "Zones, upgrades and priorities".
 /// </summary>
 /// <param name="model">The reference model of autopilot.</param>
-internal sealed class VoterReplacement(AutopilotModel model) : IChecker
+internal sealed class VoterReplacement(AutopilotModel model) : IAutopilotStepChecker
 {
     /// <inheritdoc/>
     public string Name => "voters-replaced";

@@ -26,15 +26,7 @@ internal sealed class ReadQuorum(IReadOnlyWorld world) : IChecker
     public bool? HasJudged { get; private set; } = false;
 
     /// <inheritdoc/>
-    public void Sent(int server, in Envelope envelope)
-    {
-        // On DotNext, RaftSim's heartbeats confirm nothing. A sole voter sends only its reply.
-        if (world.Options.Engine.IsBuiltIn || envelope.Message.Body is ForwardedReply
-            || envelope.Message.Raft.Kind is RaftMessageKind.Append or RaftMessageKind.Snapshot or RaftMessageKind.AppendReply)
-        {
-            Confirm(server, world.Now.Nanos);
-        }
-    }
+    public void Sent(int server, in Envelope envelope) => Confirm(server, world.Now.Nanos);
 
     /// <inheritdoc/>
     public void Received(int server, in Envelope envelope)

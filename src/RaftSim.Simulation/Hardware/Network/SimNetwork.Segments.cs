@@ -66,7 +66,9 @@ public sealed partial class SimNetwork
             return whole;
         }
 
-        int anyByte = draw.Below(MessageKey.CorruptByte, bytes);
+        // Half of the time it is one of the last bytes, which are the payload of an entry.
+        int range = draw.PerMille(SegmentKey.IsNearEnd, 500) ? Math.Min(bytes, 8) : bytes;
+        int anyByte = bytes - 1 - draw.Below(MessageKey.CorruptByte, range);
         StreamEnd end = draw.PerMille(SegmentKey.IsOrderly, 500) ? StreamEnd.Close : StreamEnd.Reset;
         if (FindCut(link, bytes, anyByte, message, draw) is int cut)
         {
@@ -142,6 +144,7 @@ public sealed partial class SimNetwork
         public const ushort StallsAtStart = 16;
         public const ushort IsSplit = 17;
         public const ushort SplitGap = 18;
+        public const ushort IsNearEnd = 19;
     }
 }
 

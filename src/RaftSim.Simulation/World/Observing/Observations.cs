@@ -79,6 +79,10 @@ public readonly struct ServerObservation
 
     /// <summary><see cref="Now"/>, in a form that a checker can retain without copying.</summary>
     internal SharedStatus SharedNow => _now ?? SharedStatus.Default;
+
+    /// <summary>Returns this observation with the configurations that a leader has proposed, even if it hides them.</summary>
+    internal ServerObservation WithProposals() =>
+        new(Server, Incarnation, Disk, SharedBefore.WithProposal(), SharedNow.WithProposal(), Changes, Log, ChangedFrom);
 }
 
 /// <summary>A command that a server's state machine has applied.</summary>

@@ -32,4 +32,12 @@ internal sealed class SharedStatus(in RaftStatus status)
     });
 
     public ref readonly RaftStatus Value => ref _status;
+
+    /// <inheritdoc cref="IObservedLog.HiddenProposal"/>
+    public (LogIndex Index, Configuration Configuration)? HiddenProposal { get; init; }
+
+    /// <summary>Returns this status with the <see cref="HiddenProposal"/> as its configuration, if there is one.</summary>
+    public SharedStatus WithProposal() => HiddenProposal is var (index, configuration)
+        ? new(Value with { ConfigurationIndex = index, Configuration = configuration })
+        : this;
 }

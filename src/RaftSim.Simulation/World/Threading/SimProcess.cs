@@ -11,6 +11,10 @@ internal sealed class SimProcess
     /// <summary>The invariant that all work of a process is an event of its world.</summary>
     public const string StaysInSimulation = "stays-in-simulation";
 
+    // On a slow server, a thread may lose its processor for as long as many iterations take.
+    private const int StarvedPerMille = 100;
+    private const int StarvedSteps = 16;
+
     private static readonly Duration _usualDelay = Duration.Microseconds(20);
     private static readonly Duration _lateDelay = Duration.Milliseconds(3);
     private static readonly AsyncLocal<SimProcess?> _flow = new(DetectEscape);
@@ -82,8 +86,13 @@ internal sealed class SimProcess
     public void PostItem(object work)
     {
         Draw draw = NextDraw();
-        Duration delay = draw.Around(WorkKey.Delay, draw.PerMille(WorkKey.IsLate, _latePerMille) ? _lateDelay : _usualDelay);
-        _world.Loop.Schedule(_world.Timeline.Now + delay.Nanos, work, this);
+        Duration mean = draw.PerMille(WorkKey.IsLate, _latePerMille) ? _lateDelay : _usualDelay;
+        if (_server.StepMean > Duration.Zero && draw.PerMille(WorkKey.IsStarved, StarvedPerMille))
+        {
+            mean = _server.StepMean * StarvedSteps;
+        }
+
+        _world.Loop.Schedule(_world.Timeline.Now + draw.Around(WorkKey.Delay, mean).Nanos, work, this);
     }
 
     /// <summary>Calls the simulator, outside this process, at a time of its clock.</summary>
@@ -222,5 +231,6 @@ internal sealed class SimProcess
         public const ushort Delay = 1;
         public const ushort IsLate = 2;
         public const ushort PrecedesLoop = 3;
+        public const ushort IsStarved = 4;
     }
 }

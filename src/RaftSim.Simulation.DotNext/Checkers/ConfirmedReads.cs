@@ -1,0 +1,57 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation.DotNext;
+
+/// <summary>
+/// The counterpart of <see cref="ReadQuorum"/> for DotNext. A non-stale query is served only after a majority of a leader's
+/// members has responded to it since the query began (dissertation §6.4). RaftSim's heartbeats confirm nothing.
+/// </summary>
+internal sealed class ConfirmedReads(IReadOnlyWorld world, LoggedMembers members) : IBuiltInChecker
+{
+    // When each disk last responded to each server, and when a server last sent the reply to a forwarded request.
+    private readonly Dictionary<(DiskId Leader, DiskId Member), Duration> _respondedAt = [];
+    private readonly PerServer<Duration> _repliedAt = new(static _ => new(-1));
+
+    public string Name => "reads-confirmed";
+
+    public bool? HasJudged { get; private set; } = false;
+
+    public void Sent(int server, in Envelope envelope)
+    {
+        if (envelope.Message.Raft.Kind == RaftMessageKind.AppendReply)
+        {
+            _respondedAt[(envelope.ToDisk, envelope.FromDisk)] = world.Now;
+        }
+        else if (envelope.Message.Body is ForwardedReply)
+        {
+            _repliedAt[server] = world.Now;
+        }
+    }
+
+    public void Replied(in ReplyObservation observation)
+    {
+        (int receiver, Duration askedAt) = (observation.Server, observation.AskedAt);
+        if (observation is not { Request: QueryRequest { Stale: false }, Reply: QueryReply } || askedAt <= members.ChangedAt)
+        {
+            return;
+        }
+
+        HasJudged = true;
+        if (!IsConfirmed(world.At(receiver), askedAt)
+            && !Array.Exists(world.Servers, server => _repliedAt[server.Number] >= askedAt && IsConfirmed(server, askedAt)))
+        {
+            throw new ViolationException(
+                Name, $"server {receiver} served a query, but no majority of the members has responded to a leader since it began");
+        }
+    }
+
+    private bool IsConfirmed(SimServer leader, Duration since)
+    {
+        return members.Candidates(leader.Number, leader.Log.LastIndex).Any(list => list.Count(HasConfirmed) * 2 > list.Length);
+
+        bool HasConfirmed(DiskId member) =>
+            member == leader.DiskId || (_respondedAt.TryGetValue((leader.DiskId, member), out Duration at) && at >= since);
+    }
+}
