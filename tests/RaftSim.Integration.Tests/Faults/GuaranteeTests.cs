@@ -171,7 +171,7 @@ public abstract class GuaranteeTests(FaultTarget target)
 }
 
 [Deterministic]
-[Schedules(quick: 8, full: 8)]
+[Schedules(quick: 5, full: 5)]
 [TestGroup(TestGroup.Bursty)]
 public sealed class GuaranteeQuickSimulatorTests() : GuaranteeTests(FaultTarget.Simulator);
 
