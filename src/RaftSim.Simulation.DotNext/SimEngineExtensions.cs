@@ -10,8 +10,8 @@ public static class SimEngineExtensions
     extension(SimEngine)
     {
         /// <summary>
-        /// The Raft engine of DotNext.Net.Cluster, as <c>DotNextEngine</c> runs it in production. The seed decides the order of its
-        /// tasks, timers and bytes. It has no read leases.
+        /// The Raft engine of DotNext.Net.Cluster, as <c>DotNextEngine</c> runs it in production. The seed decides the order of
+        /// its tasks, timers and bytes. It has no read leases.
         /// </summary>
         public static SimEngine DotNext => _engine;
     }

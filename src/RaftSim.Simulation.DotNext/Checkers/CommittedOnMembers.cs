@@ -50,7 +50,7 @@ internal sealed class CommittedOnMembers(IReadOnlyWorld world, LoggedMembers mem
         if (commit.Term < term && elections.LeaderOf(term) == server.DiskId)
         {
             throw new ViolationException(
-                Name, $"server {server.Number} leads term {term}, and commits index {commit.Index} of term {commit.Term} by itself");
+                Name, $"server {server.Number} leads term {term}, and commits index {commit.Index} of term {commit.Term}");
         }
     }
 }

@@ -43,7 +43,7 @@ internal sealed class ConfirmedReads(IReadOnlyWorld world, LoggedMembers members
             && !Array.Exists(world.Servers, server => _repliedAt[server.Number] >= askedAt && IsConfirmed(server, askedAt)))
         {
             throw new ViolationException(
-                Name, $"server {receiver} served a query, but no majority of the members has responded to a leader since it began");
+                Name, $"server {receiver} served a query, but no majority of members has responded to a leader since it began");
         }
     }
 

@@ -38,7 +38,8 @@ internal sealed class DurableResponses(IReadOnlyWorld world) : IBuiltInChecker
     public void Sent(int server, in Envelope envelope)
     {
         ref readonly RaftMessage message = ref envelope.Message.Raft;
-        if (message.Reject || message.Kind is not (RaftMessageKind.Vote or RaftMessageKind.VoteReply or RaftMessageKind.AppendReply))
+        if (message.Reject
+            || message.Kind is not (RaftMessageKind.Vote or RaftMessageKind.VoteReply or RaftMessageKind.AppendReply))
         {
             return;
         }
@@ -59,7 +60,7 @@ internal sealed class DurableResponses(IReadOnlyWorld world) : IBuiltInChecker
         (Term term, LogIndex before) = _promised.GetValueOrDefault(envelope.FromDisk);
         if (message.Term >= term)
         {
-            _promised[envelope.FromDisk] = (message.Term, message.Term == term ? LogIndex.Max(before, acknowledged) : acknowledged);
+            _promised[envelope.FromDisk] = (message.Term, LogIndex.Max(acknowledged, message.Term == term ? before : default));
         }
     }
 

@@ -7,8 +7,8 @@ namespace RaftSim.Simulation.DotNext;
 /// <summary>
 /// Checks DotNext's elections by its messages (dissertation §3.4, §3.6.1). A server votes once in a term, and only for a log
 /// that is as up to date as its own. Whoever replicates in a term has the votes of a majority of its members, has
-/// counted them by a current list in its log, and sends no entry of a later term.
-/// Term 1 belongs to the server that has formed the cluster, so nobody campaigns for it.
+/// counted them by a current list in its log, and sends no entry of a later term. Term 1 belongs to the server that has formed
+/// the cluster, so nobody campaigns for it.
 /// </summary>
 internal sealed class ElectedByMembers(IReadOnlyWorld world, LoggedMembers members) : IBuiltInChecker
 {
@@ -43,7 +43,7 @@ internal sealed class ElectedByMembers(IReadOnlyWorld world, LoggedMembers membe
         switch (message.Kind)
         {
             case RaftMessageKind.Vote when message.Term == _firstTerm:
-                throw new ViolationException(Name, $"server {server} campaigns for term 1, which has a leader without an election");
+                throw new ViolationException(Name, $"server {server} campaigns for term 1, which needs no election");
             case RaftMessageKind.Vote:
                 RecordVote(server, envelope.FromDisk, message.Term, candidate: envelope.FromDisk);
                 RecordCampaign(server, envelope.FromDisk, message.Term);
@@ -56,7 +56,8 @@ internal sealed class ElectedByMembers(IReadOnlyWorld world, LoggedMembers membe
                 RequireElected(server, envelope.FromDisk, message.Term);
                 if (message.Entries.Span is [.., var last] && last.Term > message.Term)
                 {
-                    throw new ViolationException(Name, $"server {server} sends an entry of term {last.Term} in term {message.Term}");
+                    throw new ViolationException(
+                        Name, $"server {server} sends an entry of term {last.Term} in term {message.Term}");
                 }
 
                 break;
@@ -81,7 +82,8 @@ internal sealed class ElectedByMembers(IReadOnlyWorld world, LoggedMembers membe
 
     private void RecordCampaign(int server, DiskId disk, Term term)
     {
-        if (members.InUse(world.At(server)) is { } list && _campaigns.TryAdd((disk, term), list) && !members.HasLogged(server, list))
+        if (members.InUse(world.At(server)) is { } list && _campaigns.TryAdd((disk, term), list)
+            && !members.HasLogged(server, list))
         {
             throw new ViolationException(Name, $"server {server} campaigns for term {term} with members that its log lacks");
         }
@@ -126,7 +128,8 @@ internal sealed class ElectedByMembers(IReadOnlyWorld world, LoggedMembers membe
                 Name, $"server {server} leads term {term} with {VotesOf(candidates[0])} votes of {candidates[0].Length} members");
         }
 
-        if (_campaigns.TryGetValue((disk, term), out DiskId[]? used) && !candidates.Any(list => LoggedMembers.AreSame(list, used)))
+        if (_campaigns.TryGetValue((disk, term), out DiskId[]? used)
+            && !candidates.Any(list => LoggedMembers.AreSame(list, used)))
         {
             throw new ViolationException(
                 Name, $"server {server} has won term {term} with a member list that a committed one in its log has replaced");

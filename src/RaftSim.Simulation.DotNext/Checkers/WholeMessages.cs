@@ -48,7 +48,7 @@ internal sealed class WholeMessages : IBuiltInChecker
         if (!hasArrived)
         {
             throw new ViolationException(
-                Name, $"server {observation.Server} has appended index {now.LastIndex} from a message that has not arrived whole");
+                Name, $"server {observation.Server} has index {now.LastIndex} from a message that has not arrived whole");
         }
     }
 

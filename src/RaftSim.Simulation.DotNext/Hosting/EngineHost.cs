@@ -98,7 +98,7 @@ internal sealed class EngineHost : IEngineHost
             }
             catch (Exception exception)
             {
-                Process.Fail(SimEventLoop.NoExceptions, $"threw while it disposed its engine: {exception}");
+                Process.Fail(SimEventLoop.NothingThrows, $"threw while it disposed its engine: {exception}");
             }
 
             Process.End();

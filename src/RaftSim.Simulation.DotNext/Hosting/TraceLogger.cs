@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace RaftSim.Simulation.DotNext;
 
-/// <summary>Writes the engine's log to the world's trace. A critical entry fails the world, since no fault justifies one.</summary>
+/// <summary>Writes the engine's log to the world's trace. A critical entry fails the world.</summary>
 internal sealed class TraceLogger(World world, SimServer server, SimProcess process) : ILoggerFactory, ILogger
 {
     public ILogger CreateLogger(string categoryName) => this;
@@ -26,7 +26,7 @@ internal sealed class TraceLogger(World world, SimServer server, SimProcess proc
         world.Tracer.Log(server, $"dotnext: {message} {exception?.Message}".ReplaceLineEndings(" ").TrimEnd());
         if (logLevel == LogLevel.Critical)
         {
-            process.Fail(SimEventLoop.NoExceptions, $"logged as critical: {message} {exception}");
+            process.Fail(SimEventLoop.NothingThrows, $"logged as critical: {message} {exception}");
         }
     }
 }

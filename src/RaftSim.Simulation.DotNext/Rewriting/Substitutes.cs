@@ -35,7 +35,7 @@ internal static class Substitutes
     // The exception of an async void method would end the real process.
     [Replaces(typeof(AsyncVoidMethodBuilder), IsInstance = true)]
     public static void SetException(ref AsyncVoidMethodBuilder builder, Exception exception) =>
-        Process.Fail(SimEventLoop.NoExceptions, $"threw {exception}");
+        Process.Fail(SimEventLoop.NothingThrows, $"threw {exception}");
 
     // DotNext does this for each lock that it disposes. Formatting the simulator's deep stack would take a twentieth of a run.
     [Replaces(typeof(ExceptionDispatchInfo))]

@@ -79,7 +79,8 @@ internal sealed class RpcDecoder
         _ => RaftMessageKind.AppendReply,
     };
 
-    private static RaftMessage Message(RaftMessageKind kind) => new() { Kind = kind, From = default, To = default, Term = default };
+    private static RaftMessage Message(RaftMessageKind kind) =>
+        new() { Kind = kind, From = default, To = default, Term = default };
 
     private static RaftMessage ReadRequest(ref Fields fields)
     {

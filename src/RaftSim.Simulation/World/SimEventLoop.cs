@@ -7,7 +7,7 @@ namespace RaftSim.Simulation;
 internal sealed class SimEventLoop(World world)
 {
     /// <summary>The invariant that no code of a server throws.</summary>
-    public const string NoExceptions = "no-exceptions";
+    public const string NothingThrows = "no-exceptions";
 
     // Even hundreds of simultaneous requests cause only a few thousand events.
     private const int EventsPerInstantMax = 100_000;
@@ -317,7 +317,7 @@ internal sealed class SimEventLoop(World world)
     }
 
     private static ViolationException ToViolation(SimServer server, Exception exception) =>
-        new(NoExceptions, $"server {server.Number} threw {exception}");
+        new(NothingThrows, $"server {server.Number} threw {exception}");
 
     private void Resume(SimServer server, in SimEvent next)
     {

@@ -35,6 +35,19 @@ public sealed class UpgradeVoterRecordTests
         Assert.Equal(3, Recorded);
     }
 
+    // On DotNext, a leader may fail between the member list and the configuration of a removal.
+    [Theory]
+    [InlineData(true, 3)]
+    [InlineData(false, 0)]
+    public void A_demotion_for_an_unknown_reason_keeps_the_count(bool isUnrecorded, int recorded)
+    {
+        Change(new(ConfigurationChangeKind.Demote, TestCluster.Id(3)) { IsUnrecorded = isUnrecorded }, isWanted: false);
+        Assert.Equal(recorded, Recorded);
+
+        Remove(3, isWanted: false);
+        Assert.Equal(recorded, Recorded);
+    }
+
     [Fact]
     public void Only_missed_voters_can_be_abandoned()
     {

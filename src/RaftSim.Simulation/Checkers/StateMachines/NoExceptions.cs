@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Checkers;
 internal sealed class NoExceptions : IBuiltInChecker
 {
     /// <inheritdoc/>
-    public string Name => SimEventLoop.NoExceptions;
+    public string Name => SimEventLoop.NothingThrows;
 
     /// <inheritdoc/>
     public void Subscribe(WorldListeners listeners) => listeners.ApplyThrew +=

@@ -135,7 +135,8 @@ public sealed partial class SimNetwork
         return InjectAndCount(isDropped, FaultKind.Drop, link, message) ? RetransmissionTimeout : null;
     }
 
-    private void Report(Link link, in Envelope message, string outcome) => OnOutcome?.Invoke(link.From, link.To, message, outcome);
+    private void Report(Link link, in Envelope message, string outcome) =>
+        OnOutcome?.Invoke(link.From, link.To, message, outcome);
 
     // The further draw keys of a write to a stream.
     private sealed class SegmentKey : MessageKey

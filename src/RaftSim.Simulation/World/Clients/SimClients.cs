@@ -29,7 +29,7 @@ internal sealed class SimClients(Timeline timeline)
         catch (Exception exception) when (exception
             is not (ViolationException or SimulationFailedException or OperationCanceledException or OutOfMemoryException))
         {
-            throw new ViolationException(SimEventLoop.NoExceptions, $"a client threw {exception}");
+            throw new ViolationException(SimEventLoop.NothingThrows, $"a client threw {exception}");
         }
     }
 

@@ -24,7 +24,7 @@ internal sealed class MachineReplica(IStateMachine machine)
 
     /// <summary>Returns the violation for a state machine that has thrown in Apply.</summary>
     public static ViolationException Threw(string subject, in AppliedEntry entry, Exception cause) => new(
-        SimEventLoop.NoExceptions,
+        SimEventLoop.NothingThrows,
         $"{subject} threw when it applied the command {ByteFormatter.Of(entry.Payload.Span)} at index {entry.Index}: {cause}");
 
     /// <summary>Applies an entry; returns the result.</summary>

@@ -130,7 +130,7 @@ internal sealed class SimProcess
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
-            Fail(SimEventLoop.NoExceptions, $"threw {exception}");
+            Fail(SimEventLoop.NothingThrows, $"threw {exception}");
         }
     }
 

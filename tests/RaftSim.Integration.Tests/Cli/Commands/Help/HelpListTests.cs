@@ -29,7 +29,7 @@ public sealed class HelpListTests
     public async Task Every_checker_is_described()
     {
         AssertEach(
-            SimWorld.Swarm(1).Checkers.All
+            SimWorld.Swarm(1).Checkers.All.Concat(SimEngine.DotNext.NewCheckers(new SimWorld(seed: 1).Parts))
                 .Select(static one => one.Name).Distinct().Except(["states", "registry", "times", "autopilot", "contacts"]),
             static name => Assert.Single(HelpLists.Find(name)["checkers"]));
         (string text, _) = await InProcess.EndAsync(0, ".", null, "help", "exactly-once");

@@ -1,0 +1,78 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Tests.DotNext;
+
+/// <summary>The rare cases of DotNext's adapter that seeds have found.</summary>
+public sealed class DotNextScriptTests
+{
+    // The clone has no leader, so it sends heartbeats of its own, under the id of the leader.
+    [Fact]
+    public void A_clone_of_the_leader_gets_no_forwarded_request_and_no_request_for_a_vote()
+    {
+        SimWorld world = Settled(seed: 1);
+        int leader = world.Leader!.Value;
+        int clone = world.CopyDisk(leader);
+        List<Envelope> toClone = [];
+        world.Network.Rule = (from, to, message) =>
+        {
+            toClone.AddRange(to == clone ? [message] : []);
+            return from == leader && message.Message.Raft.Kind == RaftMessageKind.Heartbeat ? Verdict.Drop : Verdict.Keep;
+        };
+        world.RunFor(Duration.Milliseconds(500));
+
+        SimRequest forwarded = world.Propose((leader + 1) % 3, "x"u8.ToArray());
+        world.RunFor(Duration.Milliseconds(100));
+        world.Crash(leader);
+        Assert.True(world.RunUntil(() => world.Leader is not null, Duration.Seconds(10)));
+
+        Assert.IsType<CommandReply>(forwarded.Reply);
+        Assert.Contains(toClone, static message => message.Message.Raft.Kind == RaftMessageKind.HeartbeatReply);
+        Assert.DoesNotContain(toClone, static message => message.Message
+            is { Body: ForwardedRequest } or { Raft.Kind: RaftMessageKind.PreVote or RaftMessageKind.Vote });
+    }
+
+    // A transfer has no entry, so only the old leader's reply could tell its outcome.
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_write_in_doubt_ends_one_election_timeout_after_the_next_leader_is_known(ulong seed)
+    {
+        SimWorld world = Settled(seed);
+        int leader = world.Leader!.Value;
+        (int follower, int target) = ((leader + 1) % 3, (leader + 2) % 3);
+        ServerId successor = world.Status(target).Self;
+        world.Network.Rule = static (_, _, message) => message.Message.Body is ForwardedReply ? Verdict.Drop : Verdict.Keep;
+
+        SimRequest transfer = world.Request(follower, new TransferLeadershipRequest(successor.Value, null));
+        Assert.True(world.RunUntil(() => world.Status(follower).Leader == successor, Duration.Seconds(3)));
+        Duration knownAt = world.Now;
+        Assert.True(world.RunUntil(() => transfer.IsOver, Duration.Seconds(10)));
+
+        Assert.Equal(ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(transfer.Reply).Kind);
+        Assert.Equal(world.At(follower).Options.ElectionTimeout, transfer.AnsweredAt - knownAt);
+    }
+
+    // The leader shows a promotion only once it is committed, when autopilot may already have begun its next step.
+    [Fact]
+    public void Autopilots_checkers_judge_a_promotion()
+    {
+        SimOptions options = DotNextWorld.Options with
+        {
+            Newcomers = 2, NewcomersJoin = true, Configure = static (_, server) => Processes.WithShortTimeouts(server),
+        };
+        SimWorld world = DotNextWorld.WithLeader(servers: 3, options);
+
+        world.Admit();
+
+        Assert.True(world.RunUntil(() => world.Status(0).Configuration.VoterCount == 3, Duration.Seconds(30)));
+        Assert.True(world.Result.Judged["voters-replaced"]);
+    }
+
+    private static SimWorld Settled(ulong seed)
+    {
+        SimWorld world = DotNextWorld.WithLeader(servers: 3, seed: seed);
+        world.RunFor(Duration.Seconds(1));
+        return world;
+    }
+}
