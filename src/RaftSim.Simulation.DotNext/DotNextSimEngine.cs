@@ -1,7 +1,10 @@
 using RaftSim.DotNext;
+using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Recovery;
+using RaftSim.Storage;
 
 namespace RaftSim.Simulation.DotNext;
 
@@ -21,6 +24,11 @@ internal sealed class DotNextSimEngine : SimEngine
     internal override IReadOnlyList<string> Problems(ServerOptions options) => DotNextEngine.ProblemsOf(options);
 
     internal override IEngineHost Open(World world, SimServer server) => new EngineHost(world, server, _rewritten.Value);
+
+    internal override IOfflineLog OpenOffline(LogReading server) => new DotNextOfflineLog(server);
+
+    internal override (LogIndex Index, Configuration Configuration) LatestConfiguration(SimServer server) =>
+        LoggedConfiguration.Latest(server.Log) ?? base.LatestConfiguration(server);
 
     internal override IChecker[] NewCheckers(IReadOnlyWorld world)
     {

@@ -1,5 +1,8 @@
+using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Recovery;
+using RaftSim.Storage;
 
 namespace RaftSim.Simulation;
 
@@ -39,6 +42,16 @@ public abstract class SimEngine
 
     /// <summary>Returns the counterparts of the checkers that need the built-in engine's messages or majorities.</summary>
     internal virtual IChecker[] NewCheckers(IReadOnlyWorld world) => [];
+
+    /// <summary>Opens the intact log of a stopped server with the code of <c>raftsim storage</c>.</summary>
+    internal virtual IOfflineLog OpenOffline(LogReading server) => new BuiltInOfflineLog(server);
+
+    /// <summary>
+    /// Returns the configuration that a server will use if its whole log is committed, and the index of the last entry that has
+    /// changed it. The built-in engine uses it at once (dissertation §4.1).
+    /// </summary>
+    internal virtual (LogIndex Index, Configuration Configuration) LatestConfiguration(SimServer server) =>
+        (server.Status.ConfigurationIndex, server.Status.Configuration);
 
     private sealed class BuiltInEngine : SimEngine
     {

@@ -23,13 +23,13 @@ internal sealed class OfflineLog
     /// <summary>
     /// Reads the log. Throws <see cref="ServerFailedException"/> if a server would reject it or fail while replaying it.
     /// </summary>
-    /// <param name="directory">The data directory.</param>
+    /// <param name="directory">The data directory; <see langword="null"/> for a simulated one, which needs no migration.</param>
     /// <param name="server">The server's own log and snapshot.</param>
-    public OfflineLog(string directory, LogReading server)
+    public OfflineLog(string? directory, LogReading server)
     {
         RecoveredState state = new() { Cluster = server.State.Cluster };
         Action<Action<LogEntry>>? rescan = null;
-        LegacyLog? legacy = LegacyLog.Read(directory, server);
+        LegacyLog? legacy = directory is null ? null : LegacyLog.Read(directory, server);
         if (legacy is not null)
         {
             State = legacy.State;
@@ -69,7 +69,7 @@ internal sealed class OfflineLog
                 + "check that state, and changes of the configuration or of autopilot's settings in these entries are not shown");
         }
 
-        if (server.State.EngineState is not null && Directory.Exists(LegacyLog.DirectoryIn(directory)))
+        if (directory is not null && server.State.EngineState is not null && Directory.Exists(LegacyLog.DirectoryIn(directory)))
         {
             _notes.Add($"the migration of {_engine}/ was interrupted; the server completes it at startup");
         }

@@ -79,11 +79,30 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
 
     public void Observe(in ServerObservation seen)
     {
-        if (SubjectOf(seen) is not int subject)
+        if (SubjectOf(seen) is int subject)
         {
-            return;
+            Fire(subject);
         }
+    }
 
+    public void ObserveElection(int server, ElectionSteps steps)
+    {
+        ElectionSteps awaited = _trigger switch
+        {
+            TriggerEvent.Elected or TriggerEvent.Elected2 or TriggerEvent.Elected3 or TriggerEvent.LateResponses =>
+                ElectionSteps.Won,
+            TriggerEvent.Voted => ElectionSteps.Voted,
+            _ => ElectionSteps.None,
+        };
+        if ((steps & awaited) != ElectionSteps.None)
+        {
+            Fire(server);
+        }
+    }
+
+    // Schedules the injections for one occurrence of the trigger event.
+    private void Fire(int subject)
+    {
         if (_trigger == TriggerEvent.LateResponses)
         {
             // Targets the new leader and all servers that may have led before.
@@ -204,24 +223,21 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
     // Returns the server that the trigger event concerns; null if the observation is not the awaited event.
     private int? SubjectOf(in ServerObservation seen) => _trigger switch
     {
-        TriggerEvent.Promoted => fault.MemberChanges.PromotedIn(seen),
-        TriggerEvent.AddedAgain => fault.MemberChanges.AddedAgainIn(seen),
-        TriggerEvent.RestartedUnsynced => null,
+        TriggerEvent.Promoted => fault.MemberChanges.Promoted,
+        TriggerEvent.AddedAgain => fault.MemberChanges.AddedAgain,
         _ => IsTriggeredBy(seen) ? seen.Server : null,
     };
 
     private bool IsTriggeredBy(in ServerObservation seen) => _trigger switch
     {
-        TriggerEvent.Elected or TriggerEvent.Elected2 or TriggerEvent.Elected3 or TriggerEvent.LateResponses => seen.BecameLeader,
-        TriggerEvent.Voted => seen.Now.Vote != seen.Before.Vote && !seen.Now.Vote.IsNone,
-        TriggerEvent.NewConfiguration => seen.Now.ConfigurationIndex != seen.Before.ConfigurationIndex,
-        TriggerEvent.ChangesMembers =>
-            seen.Now.Role == RaftRole.Leader && seen.Now.ConfigurationIndex != seen.Before.ConfigurationIndex,
+        TriggerEvent.NewConfiguration => fault.MemberChanges.Change is not null,
+        TriggerEvent.ChangesMembers => fault.MemberChanges.Change is { IsOnLeader: true },
         TriggerEvent.TruncatesLog => (seen.Changes & RaftChanges.Truncated) != RaftChanges.None,
         TriggerEvent.NewSnapshot => seen.Now.Snapshot != seen.Before.Snapshot,
         TriggerEvent.Transfers => !seen.Now.TransferTarget.IsNone && seen.Before.TransferTarget.IsNone,
         TriggerEvent.FirstCommit => seen.Now.HasCommittedThisTerm && !seen.Before.HasCommittedThisTerm,
-        _ => seen.Now.Role == RaftRole.Leader && seen.Now.LastIndex > seen.Before.LastIndex,
+        TriggerEvent.Appends => seen.Now.Role == RaftRole.Leader && seen.Now.LastIndex > seen.Before.LastIndex,
+        _ => false,
     };
 
     // Three of ten event-triggered faults couple two faults. The others are drawn as if coupled faults did not exist.

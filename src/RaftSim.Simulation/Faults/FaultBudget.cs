@@ -43,10 +43,10 @@ internal sealed class FaultBudget(World world, bool ignoresSuspects)
     /// </summary>
     public static bool LeavesNoQuorum(World world, int[] moved)
     {
-        foreach (SimServer server in world.Servers)
+        foreach ((_, Configuration configuration) in KnownConfigurations(world))
         {
             int remaining = 0;
-            foreach (ConfiguredServer member in server.Status.Configuration.Servers)
+            foreach (ConfiguredServer member in configuration.Servers)
             {
                 bool remains = OwnerOf(world, member.Disk) is { } owner && owner.Options.Address == member.Address
                     && !moved.Contains(owner.Number);
@@ -56,13 +56,27 @@ internal sealed class FaultBudget(World world, bool ignoresSuspects)
                 }
             }
 
-            if (server.Status.Configuration.VoterCount > 0 && remaining >= server.Status.Configuration.Quorum)
+            if (configuration.VoterCount > 0 && remaining >= configuration.Quorum)
             {
                 return false;
             }
         }
 
         return true;
+    }
+
+    /// <summary>Returns the configuration that each server uses, and any later one in its log, with their indexes.</summary>
+    public static IEnumerable<(LogIndex Index, Configuration Configuration)> KnownConfigurations(World world)
+    {
+        foreach (SimServer server in world.Servers)
+        {
+            LogIndex used = server.Status.ConfigurationIndex;
+            yield return (used, server.Status.Configuration);
+            if (world.Options.Engine.LatestConfiguration(server) is var latest && latest.Index != used)
+            {
+                yield return latest;
+            }
+        }
     }
 
     // Servers whose initial peers are only each other bootstrap a new cluster when all of them are empty. They cannot know of the
@@ -87,9 +101,8 @@ internal sealed class FaultBudget(World world, bool ignoresSuspects)
             return false;
         }
 
-        foreach (SimServer server in world.Servers)
+        foreach ((_, Configuration configuration) in KnownConfigurations(world))
         {
-            Configuration configuration = server.Status.Configuration;
             if (configuration.VoterCount == 0)
             {
                 continue;
@@ -115,15 +128,7 @@ internal sealed class FaultBudget(World world, bool ignoresSuspects)
     {
         LogIndex newest = world.Servers.Where(server => server.Status.Commit == world.Committed)
             .Select(server => server.Status.ConfigurationIndex).DefaultIfEmpty().Max();
-        foreach (SimServer server in world.Servers)
-        {
-            if (server.Status.ConfigurationIndex >= newest && !HasMajority(server.Status.Configuration, moved))
-            {
-                return false;
-            }
-        }
-
-        return true;
+        return KnownConfigurations(world).All(known => known.Index < newest || HasMajority(known.Configuration, moved));
     }
 
     private bool HasMajority(Configuration configuration, int[] moved)

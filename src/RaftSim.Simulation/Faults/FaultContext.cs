@@ -59,7 +59,7 @@ internal sealed class FaultContext(
         return servers;
     }
 
-    /// <summary>Finds the servers that are promoted or added again.</summary>
+    /// <inheritdoc cref="MemberChangeTracker"/>
     public MemberChangeTracker MemberChanges => injector.MemberChanges;
 
     /// <inheritdoc cref="FaultInjector.Recoveries"/>

@@ -20,6 +20,7 @@ internal sealed class FaultInjector(World world, FaultPlan plan, Duration durati
     private readonly ulong[] _counts = new ulong[FaultCounts.NumberLimit];
     private readonly long[] _dueAt = new long[FaultCounts.NumberLimit];
     private readonly FaultBudget _budget = new(world, IgnoresSuspects(world.Seed, plan));
+    private readonly ElectionTracker _elections = new(world);
     private readonly SlotPool<ScheduledAction> _actions = new();
     private readonly SortedDictionary<int, ScheduledAction> _pendingEnds = [];
     private readonly List<IFaultTrigger> _triggers = [];
@@ -51,7 +52,7 @@ internal sealed class FaultInjector(World world, FaultPlan plan, Duration durati
     public static bool IgnoresSuspects(ulong seed, FaultPlan plan) =>
         plan.IsSwarm && Draw.Of(seed, RandomStream.Swarm).Below(PlanKey.IgnoresSuspects, 8) == 0;
 
-    /// <summary>Finds the servers that are promoted or added again.</summary>
+    /// <inheritdoc cref="MemberChangeTracker"/>
     public MemberChangeTracker MemberChanges { get; } = new(world);
 
     /// <summary>Tracks the indexes that clients get after recoveries on copies of this world.</summary>
@@ -211,21 +212,30 @@ internal sealed class FaultInjector(World world, FaultPlan plan, Duration durati
     /// <summary>Notifies the triggers that a server's state has changed, so that they may inject a fault.</summary>
     private void Observe(in ServerObservation seen)
     {
+        MemberChanges.Observe(seen);
+        ElectionSteps steps = _elections.StepsIn(seen);
         foreach (IFaultTrigger trigger in _triggers)
         {
             trigger.Observe(seen);
+            if (steps != ElectionSteps.None)
+            {
+                trigger.ObserveElection(seen.Server, steps);
+            }
         }
-
-        MemberChanges.RecordMembers(seen);
     }
 
-    /// <summary>Passes a sent message to the components that may replay it.</summary>
+    /// <summary>Passes a sent message to the components that may replay it, or wait for it.</summary>
     private void Sent(int from, in Envelope envelope)
     {
         Responses?.Record(from, envelope);
+        ElectionSteps steps = _elections.StepsIn(from, envelope);
         foreach (IFaultTrigger trigger in _triggers)
         {
             trigger.Sent(from, envelope);
+            if (steps != ElectionSteps.None)
+            {
+                trigger.ObserveElection(from, steps);
+            }
         }
     }
 

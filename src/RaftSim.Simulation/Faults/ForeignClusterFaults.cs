@@ -16,10 +16,11 @@ internal static class ForeignClusterFaults
     public static FaultCatalogue.Entry[] All => [new(FaultKind.Strangers, 60, Inject)];
 
     /// <summary>Creates three servers that are each other's initial peers, and one whose only initial peer is itself.</summary>
-    public static World WorldOf(ulong seed, Func<ServerOptions, ServerOptions> foreign)
+    public static World WorldOf(ulong seed, SimEngine engine, Func<ServerOptions, ServerOptions> foreign)
     {
         World world = new(seed, Foreign + 1, new()
         {
+            Engine = engine,
             HashesContents = false,
             Configure = (server, options) => server == Foreign
                 ? foreign(options with { Peers = [options.Peers[Foreign]] })
@@ -60,7 +61,9 @@ internal static class ForeignClusterFaults
         Prng random = fault.Draw.Stream();
         bool isOfOtherRegion = random.Chance(1, 2);
         World other = WorldOf(
-            random.NextUInt64(), options => isOfOtherRegion ? options with { Region = "other", WaitToJoin = true } : options);
+            random.NextUInt64(),
+            fault.World.Options.Engine,
+            options => isOfOtherRegion ? options with { Region = "other", WaitToJoin = true } : options);
         fault.RunInOtherWorld(
             other,
             $"a server of another {(isOfOtherRegion ? "region" : "cluster")} asks to join",

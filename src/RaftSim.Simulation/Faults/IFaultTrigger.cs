@@ -7,7 +7,10 @@ namespace RaftSim.Simulation.Faults;
 internal interface IFaultTrigger
 {
     /// <summary>Called after a server's state has changed.</summary>
-    void Observe(in ServerObservation seen);
+    void Observe(in ServerObservation seen) { }
+
+    /// <summary>Called after a server has taken part in an election.</summary>
+    void ObserveElection(int server, ElectionSteps steps) { }
 
     /// <summary>Called after a server has started, before it reads its disk.</summary>
     void Started(int server) { }

@@ -100,7 +100,8 @@ internal static class InstallationFaults
         }
 
         Prng random = fault.Draw.Stream();
-        InstalledCluster cluster = new(random, serversMin + (int)random.Below((ulong)(6 - serversMin)));
+        int servers = serversMin + (int)random.Below((ulong)(6 - serversMin));
+        InstalledCluster cluster = new(random, servers, fault.World.Options.Engine);
         fault.RunInOtherWorld(cluster.World, "an operator installs a cluster", () => story(cluster, random));
     }
 }

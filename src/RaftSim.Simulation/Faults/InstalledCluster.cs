@@ -1,6 +1,7 @@
 using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Recovery;
 
 namespace RaftSim.Simulation.Faults;
 
@@ -19,13 +20,14 @@ internal sealed class InstalledCluster
     private readonly int _initialPeers;
 
     /// <summary>Starts the servers with empty data directories.</summary>
-    public InstalledCluster(Prng random, int servers)
+    public InstalledCluster(Prng random, int servers, SimEngine engine)
     {
         _random = random;
         _initialPeers = random.Chance(1, 2) ? servers : 1 + (int)random.Below((ulong)servers);
         FaultKind[] kinds = [FaultKind.Drop, FaultKind.Duplicate, FaultKind.Reorder, FaultKind.LateCopy];
         World = new(random.NextUInt64(), servers, new SimOptions
         {
+            Engine = engine,
             HashesContents = false,
             Network = kinds.Where(_ => random.Chance(1, 2))
                 .Aggregate(LinkOptions.Calm, static (network, kind) => FaultCatalogue.Degrade(network, kind, level: 1)),
@@ -133,12 +135,17 @@ internal sealed class InstalledCluster
     private void Init(int number, Duration lifetime)
     {
         SimServer server = World.At(number);
-        if (server.Status.DurableIndex == LogIndex.Zero)
+        if (!HasCluster(server))
         {
             ((SimInitRequest)server.Options.InitRequest!).Create(lifetime);
             World.Log(server, $"is initialized, with a request that expires in {lifetime.Rounded()}");
         }
     }
+
+    // A server of DotNext stores its cluster before its first entry.
+    private bool HasCluster(SimServer server) => World.Options.Engine.IsBuiltIn
+        ? server.Status.DurableIndex > LogIndex.Zero
+        : !new OfflineDataDirectory(server, World.Options.Engine, World.Commits, _random).Reading.State.Cluster.IsNone;
 
     private SimInitRequest NewRequest() => new(() => World.Now);
 

@@ -1,5 +1,3 @@
-using RaftSim.Simulation.Checkers;
-
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
@@ -27,17 +25,16 @@ internal sealed class LeaderChurn(FaultContext fault) : IFaultTrigger
 
     public void End() => _isOver = true;
 
-    public void Observe(in ServerObservation seen)
+    public void ObserveElection(int server, ElectionSteps steps)
     {
-        if (!seen.BecameLeader || _isOver || fault.World.ServerCount == 1)
+        if (!steps.HasFlag(ElectionSteps.Won) || _isOver || fault.World.ServerCount == 1)
         {
             return;
         }
 
-        int leader = seen.Server;
         Draw draw = fault.Draw.At(++_count);
         Duration delay = draw.Between(ChurnKey.Delay, Duration.Zero, _roundTrip * draw.Below(ChurnKey.RoundTrips, 5));
-        fault.Later(delay, () => Isolate(leader));
+        fault.Later(delay, () => Isolate(server));
     }
 
     private void Isolate(int leader)

@@ -1,6 +1,4 @@
-using RaftSim.Raft;
 using RaftSim.Server;
-using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Faults;
 
@@ -175,15 +173,14 @@ internal static class LeadershipFaults
 
     private static Duration TimeoutOf(FaultContext fault) => fault.World.Servers[0].Options.ElectionTimeout;
 
-    // Fires once, when a server has just begun to campaign and has not sent any vote request yet.
+    // Fires once, when a server has just begun to campaign and none of its vote requests has arrived.
     private sealed class CandidacyTrigger(int candidate, Action fault) : IFaultTrigger
     {
         private bool _isOver;
 
-        public void Observe(in ServerObservation seen)
+        public void ObserveElection(int server, ElectionSteps steps)
         {
-            if (!_isOver && seen.Server == candidate && seen.Now.Role == RaftRole.Candidate
-                && seen.Before.Role != RaftRole.Candidate)
+            if (!_isOver && server == candidate && steps.HasFlag(ElectionSteps.Campaigned))
             {
                 _isOver = true;
                 fault();

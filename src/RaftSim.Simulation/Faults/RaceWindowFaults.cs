@@ -73,7 +73,7 @@ internal sealed class RaceWindowFaults(FaultContext fault, int leader)
     private void ChangeBeforeCommit()
     {
         int next = Successor();
-        fault.AddTrigger(new OneShot(fault, Timeout, (in seen) => seen.BecameLeader && seen.Server == next, _ =>
+        fault.AddTrigger(new Victory(fault, Timeout, next, () =>
         {
             OperatorFaults.TryRemove(fault, next, fault.Other(next));
             fault.KeepQuerying(next, _options.HeartbeatInterval, fault.Draw);
@@ -83,13 +83,16 @@ internal sealed class RaceWindowFaults(FaultContext fault, int leader)
         fault.Send(leader, new TransferLeadershipRequest(null, _world.AddressOf(next).Value));
     }
 
-    // When the leader has stored a removal, mostly its own, it is isolated for long enough to step down and campaign.
+    // When the leader has stored a removal, mostly its own, it is isolated for long enough to step down and campaign. A leader
+    // of DotNext leaves its own removal to its successor.
     private void InterruptRemoval()
     {
         LogIndex before = _world.Status(leader).ConfigurationIndex;
         fault.AddTrigger(new OneShot(
-            fault, Timeout, (in seen) => seen.Server == leader && seen.Now.ConfigurationIndex > before,
-            _ => NetworkFaults.IsolateFor(fault, leader, (Timeout * 3) + (_options.AnnounceInterval * 3))));
+            fault, Timeout,
+            (in seen) => (_world.Options.Engine.IsBuiltIn ? seen.Server == leader : seen.Now.Role == RaftRole.Leader)
+                && seen.Now.ConfigurationIndex > before,
+            remover => NetworkFaults.IsolateFor(fault, remover, (Timeout * 3) + (_options.AnnounceInterval * 3))));
         bool isOwn = fault.Draw.PerMille(InjectionKey.PrefersLeader, 750) || _world.Status(fault.Server).Self.IsNone;
         OperatorFaults.TryRemove(fault, leader, isOwn ? leader : fault.Server);
     }
@@ -216,6 +219,24 @@ internal sealed class RaceWindowFaults(FaultContext fault, int leader)
                 _isOver = true;
                 int server = seen.Server;
                 fault.Later(Duration.Zero, () => act(server));
+            }
+        }
+
+        public void End() => _isOver = true;
+    }
+
+    // Fires once, right after a server has won an election, if that happens before the timeout.
+    private sealed class Victory(FaultContext fault, Duration within, int winner, Action act) : IFaultTrigger
+    {
+        private readonly Duration _end = fault.World.Now + within;
+        private bool _isOver;
+
+        public void ObserveElection(int server, ElectionSteps steps)
+        {
+            if (!_isOver && fault.World.Now < _end && server == winner && steps.HasFlag(ElectionSteps.Won))
+            {
+                _isOver = true;
+                fault.Later(Duration.Zero, act);
             }
         }
 

@@ -1,4 +1,3 @@
-using RaftSim.Raft;
 using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Recovery;
 
@@ -61,8 +60,8 @@ internal static class RecoveryFaults
                 _isOver = true;
                 Recover(fault, server);
             }
-            else if ((seen.Changes & RaftChanges.Configuration) != RaftChanges.None
-                && fault.Draw.At(seen.Now.ConfigurationIndex.Value).PerMille(Draw.OnlyValue, 250))
+            else if (fault.MemberChanges.Change is { } change
+                && fault.Draw.At(change.Index.Value).PerMille(Draw.OnlyValue, 250))
             {
                 _isOver = true;
                 fault.Later(fault.World.Options.Disk.SyncMax, () => Recover(fault, server));

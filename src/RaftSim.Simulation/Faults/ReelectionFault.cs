@@ -22,7 +22,8 @@ internal sealed class ReelectionFault(FaultContext fault, int leader, int next) 
     {
         if (_transfers < 2 && envelope.ToAddress == fault.World.AddressOf(next)
             && envelope.Message is { Kind: ServerMessageKind.Raft, Raft.Kind: var kind }
-            && kind is RaftMessageKind.VoteReply or RaftMessageKind.AppendReply or RaftMessageKind.HeartbeatReply)
+            && kind is RaftMessageKind.VoteReply or RaftMessageKind.AppendReply or RaftMessageKind.HeartbeatReply
+            && ResponseReplayer.CanRepeat(fault.World, kind))
         {
             Record(from, envelope, kind);
         }

@@ -13,6 +13,13 @@ internal sealed class ResponseReplayer(World world)
 
     private readonly Queue<(int From, Envelope Envelope)>?[] _sent = new Queue<(int, Envelope)>?[world.ServerCount];
 
+    /// <summary>
+    /// Returns whether the network can repeat a kind of response. DotNext's own responses are bytes of a stream, which arrive
+    /// once. The servers send only the responses to their heartbeats as messages.
+    /// </summary>
+    public static bool CanRepeat(World world, RaftMessageKind kind) =>
+        world.Options.Engine.IsBuiltIn || kind == RaftMessageKind.HeartbeatReply;
+
     /// <summary>Records a message if it is a response.</summary>
     public void Record(int from, in Envelope envelope)
     {
@@ -62,11 +69,8 @@ internal sealed class ResponseReplayer(World world)
         return isSent;
     }
 
-    private static bool IsResponse(in ServerMessage message) => message is { Kind: ServerMessageKind.StatsReply }
-        or
-        {
-            Kind: ServerMessageKind.Raft,
-            Raft.Kind: RaftMessageKind.AppendReply or RaftMessageKind.HeartbeatReply or RaftMessageKind.VoteReply
-                or RaftMessageKind.PreVoteReply,
-        };
+    private bool IsResponse(in ServerMessage message) => message.Kind == ServerMessageKind.StatsReply
+        || (message is { Kind: ServerMessageKind.Raft, Raft.Kind: var kind } && CanRepeat(world, kind)
+            && kind is RaftMessageKind.AppendReply or RaftMessageKind.HeartbeatReply or RaftMessageKind.VoteReply
+                or RaftMessageKind.PreVoteReply);
 }

@@ -1,4 +1,5 @@
 using RaftSim.Autopilot;
+using RaftSim.Raft;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Faults;
@@ -136,24 +137,9 @@ internal sealed class UpgradeMigrationDriver(World world, FaultInjector injector
     // in any configuration that is, or may be, in force.
     private bool MayRetire(ServerId id)
     {
-        LogIndex newest = LogIndex.Zero;
-        foreach (SimServer server in world.Servers)
-        {
-            if (server.Status.ConfigurationIndex > newest)
-            {
-                newest = server.Status.ConfigurationIndex;
-            }
-        }
-
-        foreach (SimServer server in world.Servers)
-        {
-            if (server.Status.ConfigurationIndex == newest && server.Status.Configuration.IsVoter(id))
-            {
-                return false;
-            }
-        }
-
-        return newest <= world.Committed;
+        (LogIndex Index, Configuration Configuration)[] known = [.. FaultBudget.KnownConfigurations(world)];
+        LogIndex newest = known.Max(static one => one.Index);
+        return newest <= world.Committed && !known.Any(one => one.Index == newest && one.Configuration.IsVoter(id));
     }
 
     // Draw keys for the whole upgrade.

@@ -127,7 +127,7 @@ public sealed class MembershipCheckerTests
     // Its only server has read a request, and still listens for a former cluster.
     private static World WithRequest(Duration lifetime)
     {
-        World world = new InstalledCluster(new Prng(1), servers: 1).World;
+        World world = new InstalledCluster(new Prng(1), servers: 1, SimEngine.Builtin).World;
         ((SimInitRequest)world.At(0).Options.InitRequest!).Create(lifetime);
         world.RunFor(Duration.Milliseconds(200));
         return world;

@@ -65,7 +65,7 @@ public sealed class StateOnDiskTests
         world.RunFor(Duration.Seconds(3));
         world.Crash(follower);
         world.Isolate(follower);
-        LogIndex stored = new OfflineDataDirectory(world.At(follower), new CommitHistory(), new Prng(1)).Reading.State.LastIndex;
+        LogIndex stored = new OfflineDataDirectory(world.At(follower), SimEngine.Builtin, new(), new(1)).Reading.State.LastIndex;
 
         world.Restart(follower);
         world.RunFor(Duration.Seconds(3));
@@ -98,7 +98,7 @@ public sealed class StateOnDiskTests
         world.RunFor(Duration.Seconds(3));
 
         Assert.Equal(applied, world.Status(follower).LogStart.Index);
-        Assert.Null(new OfflineDataDirectory(world.At(follower), new CommitHistory(), new Prng(1)).Reading.Damage);
+        Assert.Null(new OfflineDataDirectory(world.At(follower), SimEngine.Builtin, new(), new(1)).Reading.Damage);
         world.FillDisk(follower, isFull: false);
         world.Commit(leader, "written");
         world.Await(() => world.Status(follower).DurableIndex >= world.Committed, "a new entry on the follower's disk");

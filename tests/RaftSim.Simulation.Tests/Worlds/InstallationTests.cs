@@ -30,7 +30,7 @@ public sealed class InstallationTests
     [InlineData(true)]
     public void The_volume_of_a_fixed_id_returns_after_an_empty_successor_unless_it_was_removed(bool isRemoved)
     {
-        InstalledCluster cluster = new(new(7), servers: 3);
+        InstalledCluster cluster = new(new(7), servers: 3, SimEngine.Builtin);
         World world = cluster.World;
         world.Kill(2);
         world.At(2).Disk.Wipe();
@@ -63,7 +63,7 @@ public sealed class InstallationTests
         for (ulong seed = 1; seed <= 20; seed++)
         {
             Prng random = new((seed * 10) + (ulong)servers);
-            InstalledCluster cluster = new(random, servers);
+            InstalledCluster cluster = new(random, servers, SimEngine.Builtin);
             story(cluster, random);
             Assert.True(cluster.IsComplete);
             codes.AddRange(cluster.World.History.Select(static one => one.Code));

@@ -2,7 +2,6 @@ using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Recovery;
-using RaftSim.Storage;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 
@@ -83,13 +82,12 @@ public sealed class RecoveryRunTests
         Assert.Equal("recovery", violation.Checker);
         Assert.Contains(expected, violation.Message, StringComparison.Ordinal);
 
-        MembershipRecovery? Plan(
-            LogReading reading, IReadOnlyList<ServerAddress> listed, WallTime now, Prng prng, out string problem)
+        PlannedRecovery? Plan(IOfflineLog log, IReadOnlyList<ServerAddress> listed, WallTime now, Prng prng, out string problem)
         {
             MembershipRecovery? plan =
-                MembershipRecovery.Plan(reading, bug is "accepts" ? [listed[0]] : listed, now, prng, out _);
+                MembershipRecovery.Plan(log.Reading, bug is "accepts" ? [listed[0]] : listed, now, prng, out _);
             problem = "no";
-            return plan is null || bug is "refuses" ? null : plan with { Batch = Spoil(plan, bug) };
+            return plan is null || bug is "refuses" ? null : new(Spoil(plan, bug), plan.IsMajority);
         }
     }
 
@@ -106,7 +104,7 @@ public sealed class RecoveryRunTests
 
         bool Recover() => new RecoveryRun(world.Parts, recoveries, new Draw(1))
         {
-            Plan = (reading, listed, _, prng, out problem) => MembershipRecovery.Plan(reading, listed, date, prng, out problem),
+            Plan = (log, listed, _, prng, out problem) => log.Plan(listed, date, prng, out problem),
         }.TryRun([0]);
     }
 

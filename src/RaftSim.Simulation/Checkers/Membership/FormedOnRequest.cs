@@ -1,3 +1,4 @@
+using RaftSim.Raft;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Checkers;
@@ -23,12 +24,15 @@ internal sealed class FormedOnRequest(IReadOnlyWorld world) : IChecker
     /// <inheritdoc/>
     public string Name => "formed-on-request";
 
+    /// <summary>Returns whether a server has a log, or the initial configuration, which DotNext stores before it.</summary>
+    public static bool HasData(in RaftStatus status) => status.LastIndex > LogIndex.Zero || !status.Configuration.Servers.IsEmpty;
+
     /// <summary>
     /// Returns whether a message tells an empty server that another one has data. A server that is writing to its disk may have
     /// decided to form a cluster already.
     /// </summary>
     public static bool ShowsData(SimServer receiver, in Envelope envelope) =>
-        receiver is { IsObserved: true, Status.LastIndex.Value: 0, Disk.InFlight: 0 }
+        receiver is { IsObserved: true, Disk.InFlight: 0 } && !HasData(receiver.Status)
         && envelope.Message.Body is not Announcement { IsEmpty: true };
 
     /// <inheritdoc/>
@@ -64,7 +68,7 @@ internal sealed class FormedOnRequest(IReadOnlyWorld world) : IChecker
     public void Observe(in ServerObservation observation)
     {
         ClusterId cluster = world.Node(observation.Server).Cluster;
-        if (observation.Now.LastIndex > LogIndex.Zero && !_clusters.Contains(cluster))
+        if (HasData(observation.Now) && !_clusters.Contains(cluster))
         {
             _clusters.Add(cluster);
 

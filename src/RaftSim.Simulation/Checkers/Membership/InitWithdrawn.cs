@@ -37,7 +37,7 @@ internal sealed class InitWithdrawn(IReadOnlyWorld world) : IChecker
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
-        if (observation.Now.LastIndex > LogIndex.Zero && KnownRequestOf(observation.Server) is not null)
+        if (FormedOnRequest.HasData(observation.Now) && KnownRequestOf(observation.Server) is not null)
         {
             throw new ViolationException(Name, $"server {observation.Server} has a log, and keeps its request for a new cluster");
         }

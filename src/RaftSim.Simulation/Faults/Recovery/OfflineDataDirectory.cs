@@ -12,14 +12,16 @@ namespace RaftSim.Simulation.Recovery;
 /// </summary>
 internal sealed class OfflineDataDirectory
 {
+    private readonly SimEngine _engine;
     private readonly CommitHistory _history;
     private readonly Prng _random;
     private ulong _token;
 
     /// <summary>Copies the data directory of a running or stopped server, and reads it.</summary>
-    public OfflineDataDirectory(SimServer server, CommitHistory history, Prng random)
+    public OfflineDataDirectory(SimServer server, SimEngine engine, CommitHistory history, Prng random)
     {
         Server = server;
+        _engine = engine;
         _history = history;
         _random = random;
         Disk = new SimDisk(random, new SimDiskOptions(), (token, _) => _token = token);
@@ -38,10 +40,13 @@ internal sealed class OfflineDataDirectory
 
     public LogReading Reading { get; private set; } = null!;
 
+    /// <summary>The tools for the log. They need a <see cref="Reading"/> without corruption.</summary>
+    public IOfflineLog Log { get; private set; } = null!;
+
     /// <summary>The full log from index 1. The prefix covered by the snapshot is filled in from the commit history.</summary>
     public List<LogEntry> Entries { get; private set; } = [];
 
-    /// <summary>The latest configuration among <see cref="Entries"/>.</summary>
+    /// <summary>The latest configuration among <see cref="Entries"/>, or else the initial one.</summary>
     public Configuration Configuration { get; private set; } = Configuration.Empty;
 
     public LogIndex ConfigurationIndex { get; private set; }
@@ -116,23 +121,22 @@ internal sealed class OfflineDataDirectory
             return;
         }
 
-        Entries = [.. CommittedThrough(Reading.State.LogStart.Index), .. Reading.State.Entries];
+        Log = _engine.OpenOffline(Reading);
+        Reading = Log.Reading;
+        Entries = [.. _history.EntriesThrough(Reading.State.LogStart.Index), .. Reading.State.Entries];
         IsLogSuperseded = !Has(Snapshot);
         if (IsLogSuperseded)
         {
-            Entries = [.. CommittedThrough(Snapshot.Index)];
+            Entries = [.. _history.EntriesThrough(Snapshot.Index)];
         }
 
         int latest = Entries.FindLastIndex(static entry => entry.Kind == EntryKind.Configuration);
-        ConfigurationIndex = new((ulong)(latest + 1));
-        Configuration = latest < 0 ? Configuration.Empty : WireCodec.Configurations.Decode(Entries[latest].Payload);
+        Configuration = latest < 0 ? Log.InitialConfiguration : WireCodec.Configurations.Decode(Entries[latest].Payload);
+        ConfigurationIndex = Configuration.Servers.IsEmpty ? LogIndex.Zero : new((ulong)Math.Max(latest, 0) + 1);
     }
 
     private bool Has(LogPosition position) => position.Index == LogIndex.Zero
         || (position.Index <= Last.Index && Entries[(int)position.Index.Value - 1].Term == position.Term);
-
-    private IEnumerable<LogEntry> CommittedThrough(LogIndex last) =>
-        Enumerable.Range(1, (int)last.Value).Select(index => _history.EntryAt(new LogIndex((ulong)index)));
 
     private DiskCompletion CompleteNextOperation() => Disk.TryComplete(_token, out DiskCompletion completion)
         ? completion

@@ -21,13 +21,14 @@ internal sealed class RecoveryRun(World world, RecoveredIndexes recoveries, Draw
     private readonly Prng _random = draw.Stream();
 
     /// <summary>Plans a recovery. Tests replace it.</summary>
-    public Planner Plan { get; init; } = MembershipRecovery.Plan;
+    public Planner Plan { get; init; } =
+        static (log, addresses, now, prng, out problem) => log.Plan(addresses, now, prng, out problem);
 
     private WallTime Date => recoveries.Date;
 
-    /// <inheritdoc cref="MembershipRecovery.Plan"/>
-    public delegate MembershipRecovery? Planner(
-        Storage.LogReading reading, IReadOnlyList<ServerAddress> addresses, WallTime now, Prng prng, out string problem);
+    /// <inheritdoc cref="IOfflineLog.Plan"/>
+    public delegate PlannedRecovery? Planner(
+        IOfflineLog log, IReadOnlyList<ServerAddress> addresses, WallTime now, Prng prng, out string problem);
 
     /// <summary>
     /// Recovers the one of the given servers that has the longest log. Returns false if there is nothing to recover.
@@ -46,6 +47,14 @@ internal sealed class RecoveryRun(World world, RecoveredIndexes recoveries, Draw
             }
 
             new RecoveredCluster(world, recoveries, survivor, address, _random).Run(ChooseOldDisk(survivor));
+
+            // The built-in engine does not reveal the term of a recovery to the servers that have missed it.
+            if (!world.Options.Engine.IsBuiltIn && address == survivor.Server.Options.Address
+                && draw.PerMille(ReturnKey.HasMajority, 500) && LostCopies(survivor) is { Count: > 1 } lost)
+            {
+                new ReturningMajority(world, survivor, _random).Run(lost);
+            }
+
             return true;
         }
         catch (Exception exception)
@@ -68,15 +77,18 @@ internal sealed class RecoveryRun(World world, RecoveredIndexes recoveries, Draw
         copy.Configuration.Servers.ToArray().Where(static member => member.Suffrage == Suffrage.Voter).ToArray() is [var voter]
         && copy.Matches(voter);
 
+    // The members differ from the voters by one server at most.
+    private static bool MayLeadAlone(OfflineDataDirectory copy) =>
+        IsSoleVoter(copy) || (copy.Log.IsChangingMembers && copy.Configuration.VoterCount == 2);
+
     private static string Describe(IEnumerable<ConfiguredServer> members) =>
         string.Join(", ", members.Select(static member => $"{member.Id} at {member.Address} as {member.Suffrage}"));
 
     private IEnumerable<OfflineDataDirectory> UsableCopies(IEnumerable<SimServer> servers, Prng random) => servers
         .Where(server => world.IsPresent(server.Number) && server.PendingLoss == PendingDiskLoss.None)
-        .Select(server => new OfflineDataDirectory(server, world.Commits, random)).Where(CheckUsable);
+        .Select(server => new OfflineDataDirectory(server, world.Options.Engine, world.Commits, random)).Where(CheckUsable);
 
     // Returns the data directory with which a lost server returns, if any. One that has committed dropped entries is preferred.
-    // A sole voter is excluded, because it would continue as a cluster of its own.
     private OfflineDataDirectory? ChooseOldDisk(OfflineDataDirectory survivor)
     {
         if (!draw.PerMille(ReturnKey.HasOldDisk, 600))
@@ -84,15 +96,17 @@ internal sealed class RecoveryRun(World world, RecoveredIndexes recoveries, Draw
             return null;
         }
 
-        Prng random = draw.At(ReturnKey.Copies).Stream();
-        List<OfflineDataDirectory> lost =
-        [
-            .. UsableCopies(world.Servers.Where(server => server != survivor.Server), random)
-                .Where(copy => copy.Reading.State.Cluster == survivor.Reading.State.Cluster)
-                .Where(static copy => copy.Entries.Count > 0 && !IsSoleVoter(copy)),
-        ];
+        List<OfflineDataDirectory> lost = LostCopies(survivor);
         return lost.Find(copy => !survivor.Covers(copy)) ?? lost.ElementAtOrDefault(draw.Below(ReturnKey.Server, lost.Count));
     }
+
+    // A server that may lead alone is excluded, because it would continue as a cluster of its own.
+    private List<OfflineDataDirectory> LostCopies(OfflineDataDirectory survivor) =>
+    [
+        .. UsableCopies(world.Servers.Where(server => server != survivor.Server), draw.At(ReturnKey.Copies).Stream())
+            .Where(copy => copy.Reading.State.Cluster == survivor.Reading.State.Cluster)
+            .Where(static copy => copy.Entries.Count > 0 && !MayLeadAlone(copy)),
+    ];
 
     // Also checks the output of `raftsim storage inspect`, on which the operator bases the choice.
     private bool CheckUsable(OfflineDataDirectory copy)
@@ -104,7 +118,7 @@ internal sealed class RecoveryRun(World world, RecoveredIndexes recoveries, Draw
             return false;
         }
 
-        LogContents contents = LogContents.Of(copy.Reading);
+        LogContents contents = copy.Log.Contents;
         Require(contents.Problem is null, copy, $"the tool refuses an entry: {contents.Problem}");
         Require(contents.Last == copy.Last, copy, $"the tool shows {contents.Last} as the last entry");
         Require(contents.ConfigurationIndex == copy.ConfigurationIndex
@@ -140,7 +154,7 @@ internal sealed class RecoveryRun(World world, RecoveredIndexes recoveries, Draw
         bool moves = address != self.Address || _random.Chance(1, 4);
         address = moves ? _unknownAddress : self.Address;
         ConfiguredServer[] after = [self with { Suffrage = Suffrage.Voter, Address = address }];
-        bool isNeeded = !before.SequenceEqual(after);
+        bool isNeeded = !before.SequenceEqual(after) || copy.Log.IsChangingMembers;
         if (isNeeded)
         {
             Write(copy, address, after);
@@ -157,15 +171,17 @@ internal sealed class RecoveryRun(World world, RecoveredIndexes recoveries, Draw
         Term stored = copy.Reading.State.HardState.Term;
         while (copy.Entries.Count == original.Count)
         {
-            MembershipRecovery? plan = Plan(copy.Reading, [address], Date, _random, out string problem);
+            PlannedRecovery? plan = Plan(copy.Log, [address], Date, _random, out string problem);
             Require(plan is not null, copy, $"a recovery with {address} is refused: {problem}");
-            Require(plan!.IsMajority == IsSoleVoter(copy), copy, "the plan's majority flag is wrong");
+            Require(
+                plan!.IsMajority == IsSoleVoter(copy) || copy.Log.IsChangingMembers, copy, "the plan's majority flag is wrong");
             int operations = 1 + (int)_random.Below(8 + (3 * (ulong)copy.Disk.Files.Count));
             bool isDone = copy.Append(plan.Batch, _random.Chance(1, 2) ? operations : int.MaxValue);
             Require(copy.Reading.Damage is null, copy, $"the recovery has left corruption: {copy.Reading.Damage}");
             Require(!isDone || copy.Entries.Count > original.Count, copy, "a recovery that was reported as done is missing");
             int added = copy.Entries.Count - original.Count;
-            Require(added is 0 or 2 && original.Zip(copy.Entries).All(static pair => ReplicaLog.IsSame(pair.First, pair.Second)),
+            Require((added == 0 || added == 2 + plan.Noops)
+                && original.Zip(copy.Entries).All(static pair => ReplicaLog.IsSame(pair.First, pair.Second)),
                 copy, $"the recovery has not kept the log of {original.Count} entries as it was");
         }
 
@@ -178,7 +194,7 @@ internal sealed class RecoveryRun(World world, RecoveredIndexes recoveries, Draw
     }
 
     private void RequireRejection(OfflineDataDirectory copy, ServerAddress[] addresses, string reason) => Require(
-        Plan(copy.Reading, addresses, Date, _random, out string problem) is null && problem.Length > 0,
+        Plan(copy.Log, addresses, Date, _random, out string problem) is null && problem.Length > 0,
         copy,
         $"a recovery with {string.Join(", ", addresses)} is accepted although {reason}");
 
@@ -188,5 +204,6 @@ internal sealed class RecoveryRun(World world, RecoveredIndexes recoveries, Draw
         public const ushort HasOldDisk = 1;
         public const ushort Copies = 2;
         public const ushort Server = 3;
+        public const ushort HasMajority = 4;
     }
 }

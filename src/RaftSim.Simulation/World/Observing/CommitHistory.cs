@@ -28,6 +28,10 @@ internal sealed class CommitHistory
     /// <summary>Returns the committed entry at an index.</summary>
     public LogEntry EntryAt(LogIndex index) => At(index).Entry;
 
+    /// <summary>Returns the committed entries from index 1 up to an index.</summary>
+    public IEnumerable<LogEntry> EntriesThrough(LogIndex last) =>
+        Enumerable.Range(1, (int)last.Value).Select(index => EntryAt(new LogIndex((ulong)index)));
+
     /// <summary>Returns a term by which the entry was committed: the term of the first server that knew it.</summary>
     public Term CommittedIn(LogIndex index) => index == LogIndex.Zero ? Term.Zero : At(index).CommitTerm;
 

@@ -53,7 +53,7 @@ public sealed class AdmissionScriptTests : FormedClusterTests
     [Fact]
     public void An_admitted_foreign_server_fails_the_world()
     {
-        World world = ForeignClusterFaults.WorldOf(1, static options => options with { WaitToJoin = true });
+        World world = ForeignClusterFaults.WorldOf(1, SimEngine.Builtin, static options => options with { WaitToJoin = true });
         Assert.Throws<SimulationFailedException>(() => ForeignClusterFaults.RequireRejection(world, target: 1));
         Assert.Equal("strangers", world.Result.Violation!.Checker);
     }
