@@ -11,6 +11,30 @@ public sealed class DotNextClusterTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
+    // A server with an emptied directory does not vote as its old self: with a server that has missed writes it elects no
+    // leader, and when the one that has them returns nothing is lost.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    [Slow]
+    public async Task An_emptied_server_does_not_vote_as_its_old_self(string engine)
+    {
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            3, _directory.Path, new LoopbackHub(), _ => new SumMachine(), TestBed.KeepDeadServers, engine);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
+        await others[0].KillAsync().DefaultTimeout();
+        await TestBed.AddAsync(leader, times: 1);
+
+        await Task.WhenAll(leader.KillAsync(), others[1].KillAsync()).DefaultTimeout();
+        Directory.Delete(Path.Combine(_directory.Path, others[1].Name), recursive: true);
+        await Task.WhenAll(others.Select(server => server.StartAsync())).DefaultTimeout();
+        await Assert.ThrowsAsync<TimeoutException>(
+            () => cluster.WaitForLeaderAsync().WaitAsync(TimeSpan.FromSeconds(4), RunningTime.Clock));
+
+        await leader.StartAsync().DefaultTimeout();
+        await cluster.StabilizeAsync();
+        Assert.Equal(1, await others[1].CommittedSumAsync());
+    }
+
     // One set of servers never forms two clusters: the server that has formed the first one loses its directory, and all start
     // again.
     [Theory]
