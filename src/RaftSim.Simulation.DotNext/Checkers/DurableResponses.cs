@@ -13,7 +13,9 @@ namespace RaftSim.Simulation.DotNext;
 internal sealed class DurableResponses(IReadOnlyWorld world) : IBuiltInChecker
 {
     private readonly Dictionary<DiskId, (Term Term, LogIndex Acknowledged)> _promised = [];
-    private readonly PerServer<bool> _hasSyncedVote = new(static _ => false);
+
+    // The candidates whose requests each server has received since its last sync.
+    private readonly PerServer<HashSet<DiskId>> _unsynced = new(static _ => []);
 
     public string Name => "promises-kept";
 
@@ -21,8 +23,13 @@ internal sealed class DurableResponses(IReadOnlyWorld world) : IBuiltInChecker
 
     public bool? HasJudged { get; private set; } = false;
 
-    public void Subscribe(WorldListeners listeners) =>
-        listeners.DiskOperationEnded += (server, kind, _) => _hasSyncedVote[server] |= kind == DiskOpKind.Sync;
+    public void Subscribe(WorldListeners listeners) => listeners.DiskOperationEnded += (server, kind, _) =>
+    {
+        if (kind == DiskOpKind.Sync)
+        {
+            _unsynced[server].Clear();
+        }
+    };
 
     public void Raised(int server, in ServerEvent raised)
     {
@@ -32,8 +39,13 @@ internal sealed class DurableResponses(IReadOnlyWorld world) : IBuiltInChecker
         }
     }
 
-    public void Received(int server, in Envelope envelope) =>
-        _hasSyncedVote[server] &= envelope.Message.Raft.Kind != RaftMessageKind.Vote;
+    public void Received(int server, in Envelope envelope)
+    {
+        if (envelope.Message.Raft.Kind == RaftMessageKind.Vote)
+        {
+            _unsynced[server].Add(envelope.FromDisk);
+        }
+    }
 
     public void Sent(int server, in Envelope envelope)
     {
@@ -45,7 +57,7 @@ internal sealed class DurableResponses(IReadOnlyWorld world) : IBuiltInChecker
         }
 
         HasJudged = true;
-        if (message.Kind == RaftMessageKind.VoteReply && !_hasSyncedVote[server])
+        if (message.Kind == RaftMessageKind.VoteReply && _unsynced[server].Contains(envelope.ToDisk))
         {
             throw NewViolation(server, $"grants its vote in term {message.Term} without a sync");
         }

@@ -17,7 +17,7 @@ internal sealed class ElectedByMembers(IReadOnlyWorld world, LoggedMembers membe
     private readonly Dictionary<(DiskId Voter, Term Term), DiskId> _votes = [];
     private readonly Dictionary<(int Voter, DiskId Candidate), LogPosition> _offeredLogs = [];
     private readonly Dictionary<Term, DiskId> _leaders = [];
-    private readonly Dictionary<(DiskId Candidate, Term Term), DiskId[]> _campaigns = [];
+    private readonly Dictionary<(DiskId Candidate, Term Term), DiskId[]?> _campaigns = [];
 
     public string Name => "elected-by-majority";
 
@@ -46,7 +46,10 @@ internal sealed class ElectedByMembers(IReadOnlyWorld world, LoggedMembers membe
                 throw new ViolationException(Name, $"server {server} campaigns for term 1, which needs no election");
             case RaftMessageKind.Vote:
                 RecordVote(server, envelope.FromDisk, message.Term, candidate: envelope.FromDisk);
-                RecordCampaign(server, envelope.FromDisk, message.Term);
+                _campaigns.TryAdd((envelope.FromDisk, message.Term), RequireLoggedMembers(server));
+                break;
+            case RaftMessageKind.PreVote:
+                RequireLoggedMembers(server);
                 break;
             case RaftMessageKind.VoteReply when !message.Reject:
                 RecordVote(server, envelope.FromDisk, message.Term, candidate: envelope.ToDisk);
@@ -80,13 +83,13 @@ internal sealed class ElectedByMembers(IReadOnlyWorld world, LoggedMembers membe
         }
     }
 
-    private void RecordCampaign(int server, DiskId disk, Term term)
+    // Returns the members that a candidate uses.
+    private DiskId[]? RequireLoggedMembers(int server)
     {
-        if (members.InUse(world.At(server)) is { } list && _campaigns.TryAdd((disk, term), list)
-            && !members.HasLogged(server, list))
-        {
-            throw new ViolationException(Name, $"server {server} campaigns for term {term} with members that its log lacks");
-        }
+        DiskId[]? list = members.InUse(world.At(server));
+        return list is not null && members.IsAheadOfLog(server, list)
+            ? throw new ViolationException(Name, $"server {server} campaigns with a member list that its log lacks")
+            : list;
     }
 
     private void RequireUpToDate(int server, LogPosition offered)
@@ -128,7 +131,7 @@ internal sealed class ElectedByMembers(IReadOnlyWorld world, LoggedMembers membe
                 Name, $"server {server} leads term {term} with {VotesOf(candidates[0])} votes of {candidates[0].Length} members");
         }
 
-        if (_campaigns.TryGetValue((disk, term), out DiskId[]? used)
+        if (_campaigns.GetValueOrDefault((disk, term)) is { } used
             && !candidates.Any(list => LoggedMembers.AreSame(list, used)))
         {
             throw new ViolationException(

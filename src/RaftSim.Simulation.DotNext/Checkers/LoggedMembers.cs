@@ -76,9 +76,13 @@ internal sealed class LoggedMembers(IReadOnlyWorld world) : IChecker
         }
     }
 
-    /// <summary>Returns whether a server's log has a list of these members, or the cluster has begun with them.</summary>
-    public bool HasLogged(int server, DiskId[] list) =>
-        AreSame(_initial, list) || _changes[server].Exists(change => change.Members is { } logged && AreSame(logged, list));
+    /// <summary>Returns whether another log has a list of these members, but that of a server has none.</summary>
+    public bool IsAheadOfLog(int server, DiskId[] list)
+    {
+        return !AreSame(_initial, list) && !Has(server) && Enumerable.Range(0, world.ServerCount).Any(Has);
+
+        bool Has(int one) => _changes[one].Exists(change => change.Members is { } logged && AreSame(logged, list));
+    }
 
     /// <summary>Returns the members that the node of a running server uses; <see langword="null"/> while it starts.</summary>
     public DiskId[]? InUse(SimServer server) =>

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using RaftSim.Raft;
 
@@ -17,7 +18,7 @@ internal sealed class RpcDecoder
     private const byte HasCommandId = 1;
     private const byte UnsupportedVersion = 3;
 
-    private ReadOnlyMemory<byte> _incomplete;
+    private ArrayBufferWriter<byte>? _incomplete;
     private RaftMessage _request;
     private bool _hasClientHandshake;
     private bool _hasServerHandshake;
@@ -39,11 +40,23 @@ internal sealed class RpcDecoder
             return default;
         }
 
-        ReadOnlyMemory<byte> all = _incomplete.IsEmpty ? bytes : (byte[])[.. _incomplete.Span, .. bytes];
-        Fields fields = new(all);
-        RaftMessage request = ReadRequest(ref fields);
-        _incomplete = fields.IsShort ? all : default;
-        _request = fields.IsShort ? default : request;
+        // A large request takes many writes, so its frames are joined only when all of them are there.
+        _incomplete?.Write(bytes);
+        ReadOnlyMemory<byte> all = _incomplete?.WrittenMemory ?? bytes;
+        Fields fields = new(all, joinsFrames: _incomplete is null);
+        _request = ReadRequest(ref fields);
+        if (fields.IsShort)
+        {
+            _request = default;
+            _incomplete ??= StartIncomplete(bytes);
+        }
+        else if (_incomplete is not null)
+        {
+            _incomplete = null;
+            fields = new(all, joinsFrames: true);
+            _request = ReadRequest(ref fields);
+        }
+
         return _request;
     }
 
@@ -57,7 +70,7 @@ internal sealed class RpcDecoder
         }
 
         // DotNext responds with the term that it had before the request.
-        Fields fields = new(bytes);
+        Fields fields = new(bytes, joinsFrames: false);
         Term term = new(fields.Int64());
         LogIndex last = _request.Kind == RaftMessageKind.Append ? new(fields.Int64()) : default;
         byte result = fields.Byte();
@@ -70,6 +83,13 @@ internal sealed class RpcDecoder
             Hint = isAccepted ? default : last,
             Reject = !isAccepted,
         };
+    }
+
+    private static ArrayBufferWriter<byte> StartIncomplete(byte[] bytes)
+    {
+        ArrayBufferWriter<byte> incomplete = new();
+        incomplete.Write(bytes);
+        return incomplete;
     }
 
     private static RaftMessageKind ReplyKindOf(RaftMessageKind request) => request switch
@@ -135,7 +155,7 @@ internal sealed class RpcDecoder
     }
 
     // Reads zeros beyond the end of the bytes, and records that.
-    private ref struct Fields(ReadOnlyMemory<byte> bytes)
+    private ref struct Fields(ReadOnlyMemory<byte> bytes, bool joinsFrames)
     {
         private ReadOnlyMemory<byte> _rest = bytes;
 
@@ -153,16 +173,20 @@ internal sealed class RpcDecoder
         // Each frame has its length, whose highest bit marks the last one.
         public ReadOnlyMemory<byte> Frames()
         {
-            ReadOnlyMemory<byte> content = default;
+            ArrayBufferWriter<byte>? content = null;
             int header = 0;
             while (header >= 0 && !IsShort)
             {
                 header = Int32();
                 ReadOnlyMemory<byte> frame = Take(header & int.MaxValue);
-                content = content.IsEmpty ? frame : (byte[])[.. content.Span, .. frame.Span];
+                if (joinsFrames && !frame.IsEmpty)
+                {
+                    content ??= new(frame.Length);
+                    content.Write(frame.Span);
+                }
             }
 
-            return content;
+            return content?.WrittenMemory ?? default;
         }
 
         private ReadOnlyMemory<byte> Take(int count)

@@ -78,7 +78,11 @@ internal sealed class BuiltInCheckers(World world)
     private IChecker[] AutopilotCheckers(SettingsHistory settings, ServerRegistry registry)
     {
         AutopilotModel model = new(settings, Contacts, registry);
-        AutopilotLiveness liveness = new(model, Contacts, ReconcileIntervalOf);
+        AutopilotLiveness liveness = new(model, Contacts, ReconcileIntervalOf)
+        {
+            HasHiddenChange = server =>
+                world.Options.Engine.LatestConfiguration(world.At(server)).Index > world.Status(server).Commit,
+        };
         HealthAccuracy health = new(settings, Contacts)
         {
             IsClone = world.IsClone,

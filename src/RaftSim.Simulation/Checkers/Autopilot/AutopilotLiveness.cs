@@ -19,6 +19,9 @@ internal sealed class AutopilotLiveness(AutopilotModel model, Contacts contacts,
     /// <inheritdoc/>
     public string Name => "votes-given";
 
+    /// <summary>Returns whether a server's log has an uncommitted change that its status does not show, as on DotNext.</summary>
+    public Func<int, bool> HasHiddenChange { get; init; } = static _ => false;
+
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
@@ -78,7 +81,7 @@ internal sealed class AutopilotLiveness(AutopilotModel model, Contacts contacts,
         state.Expected = expected;
         state.Epoch = epoch;
         state.DueRemoval = null;
-        if (expected is null || isBusy || intervalOf(current.Server) is not { } interval)
+        if (expected is null || isBusy || HasHiddenChange(current.Server) || intervalOf(current.Server) is not { } interval)
         {
             state.Since = null;
             return;

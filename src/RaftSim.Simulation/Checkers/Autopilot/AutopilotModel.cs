@@ -81,7 +81,7 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
     public void Observe(in ServerObservation observation)
     {
         Step = null;
-        bool isConfigChange = observation.Before.ConfigurationIndex != observation.Now.ConfigurationIndex;
+        bool isConfigChange = observation.HasChangedConfiguration;
         if (observation.Now.Role != RaftRole.Leader || observation.BecameLeader
             || (!isConfigChange && observation.Before.TransferTarget == observation.Now.TransferTarget))
         {

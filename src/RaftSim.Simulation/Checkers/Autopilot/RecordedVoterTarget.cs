@@ -19,8 +19,7 @@ internal sealed class RecordedVoterTarget(AutopilotModel model) : IAutopilotStep
     public void Observe(in ServerObservation observation)
     {
         ref readonly RaftStatus now = ref observation.Now;
-        if (now.Role != RaftRole.Leader || observation.BecameLeader
-            || now.ConfigurationIndex == observation.Before.ConfigurationIndex)
+        if (!observation.HasChangedConfiguration)
         {
             return;
         }

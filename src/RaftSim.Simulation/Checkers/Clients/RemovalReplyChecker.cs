@@ -79,7 +79,7 @@ internal sealed class RemovalReplyChecker(
     {
         ref readonly RaftStatus before = ref observation.Before;
         ref readonly RaftStatus now = ref observation.Now;
-        if (now.ConfigurationIndex == before.ConfigurationIndex || now.Role != RaftRole.Leader || observation.BecameLeader)
+        if (!observation.HasChangedConfiguration)
         {
             return;
         }

@@ -55,8 +55,7 @@ internal sealed class RemovedStayOut(IReadOnlyWorld world) : IChecker
         }
 
         ref readonly RaftStatus now = ref observation.Now;
-        if (now.Role == RaftRole.Leader && !observation.BecameLeader
-            && now.ConfigurationIndex != observation.Before.ConfigurationIndex)
+        if (observation.HasChangedConfiguration)
         {
             RecordRemovals(observation.Before.Configuration, now.Configuration);
             RequireAdmissible(server, observation.Before.Configuration, now.Configuration);

@@ -74,6 +74,13 @@ public readonly struct ServerObservation
     /// <summary>Whether the server is leader now, but was not before in this term and incarnation.</summary>
     public bool BecameLeader => Now.Role == RaftRole.Leader && (Before.Role != RaftRole.Leader || Before.Term != Now.Term);
 
+    /// <summary>
+    /// Whether a leader has changed the configuration. On DotNext, a new leader may still be replaying the changes of others.
+    /// </summary>
+    internal bool HasChangedConfiguration => Now.Role == RaftRole.Leader && !BecameLeader
+        && Now.ConfigurationIndex != Before.ConfigurationIndex
+        && (Now.ConfigurationIndex > Log.LastIndex || Log.TermAt(Now.ConfigurationIndex) == Now.Term);
+
     /// <summary><see cref="Before"/>, in a form that a checker can retain without copying.</summary>
     internal SharedStatus SharedBefore => _before ?? SharedStatus.Default;
 
