@@ -232,6 +232,9 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
     {
         TriggerEvent.NewConfiguration => fault.MemberChanges.Change is not null,
         TriggerEvent.ChangesMembers => fault.MemberChanges.Change is { IsOnLeader: true },
+
+        // DotNext sends all new entries at once, so a log that loses entries seldom gets shorter.
+        TriggerEvent.TruncatesLog when !fault.World.Options.Engine.IsBuiltIn => seen.ChangedFrom <= seen.Before.LastIndex,
         TriggerEvent.TruncatesLog => (seen.Changes & RaftChanges.Truncated) != RaftChanges.None,
         TriggerEvent.NewSnapshot => seen.Now.Snapshot != seen.Before.Snapshot,
         TriggerEvent.Transfers => !seen.Now.TransferTarget.IsNone && seen.Before.TransferTarget.IsNone,
