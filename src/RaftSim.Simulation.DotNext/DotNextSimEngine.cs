@@ -11,11 +11,18 @@ namespace RaftSim.Simulation.DotNext;
 /// <summary>Runs simulated servers on a copy of <see cref="DotNextEngine"/> whose clocks and threads are the world's.</summary>
 internal sealed class DotNextSimEngine : SimEngine
 {
-    private readonly Lazy<IRaftEngine> _rewritten = new(static () =>
+    private readonly Lazy<IRaftEngine> _rewritten;
+
+    public DotNextSimEngine()
     {
-        RuntimeInternals.RequireSupported();
-        return (IRaftEngine)Activator.CreateInstance(RewritingContext.LoadCopyOf(typeof(DotNextEngine)))!;
-    });
+        RewritingContext context = new(typeof(DotNextEngine).Assembly);
+        context.Prefetch();
+        _rewritten = new(() =>
+        {
+            RuntimeInternals.RequireSupported();
+            return (IRaftEngine)Activator.CreateInstance(context.CopyOf(typeof(DotNextEngine)))!;
+        });
+    }
 
     public override string Name => DotNextEngine.EngineName;
 

@@ -1,53 +1,53 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.Loader;
 
 namespace RaftSim.Simulation.DotNext;
 
 /// <summary>
-/// Loads a second, rewritten copy of DotNext and its adapter into memory. The files stay as they are, and so does the copy that
-/// real servers in the same process use. All other assemblies are shared.
+/// Loads a second, rewritten copy of an assembly and of DotNext into memory. The files stay as they are, and so does the copy
+/// that real servers in the same process use. All other assemblies are shared.
 /// </summary>
-internal sealed class RewritingContext : AssemblyLoadContext
+/// <param name="root">The assembly that uses DotNext.</param>
+internal sealed class RewritingContext(Assembly root) : AssemblyLoadContext("simulated DotNext")
 {
     // It queues its continuations to the pool's global queue, which a simulated process does not intercept.
     private const string Channels = "System.Threading.Channels";
 
-    private readonly Assembly _root;
-    private readonly Dictionary<string, Assembly> _copies = new(StringComparer.Ordinal);
-    private readonly Lock _gate = new();
+    private readonly ConcurrentDictionary<Assembly, Lazy<Assembly>> _copies = new();
 
-    private RewritingContext(Assembly root)
-        : base("simulated DotNext") => _root = root;
+    /// <summary>Returns the copy of a type of the root assembly.</summary>
+    public Type CopyOf(Type type) => Load(root.GetName()).GetType(type.FullName!, throwOnError: true)!;
 
-    /// <summary>Returns the copy of a type, whose assembly is rewritten together with DotNext.</summary>
-    public static Type LoadCopyOf(Type type) =>
-        new RewritingContext(type.Assembly).LoadFromAssemblyName(type.Assembly.GetName()).GetType(type.FullName!, true)!;
+    /// <summary>Rewrites the root's references on other threads, while this one compiles the rest of its first world.</summary>
+    public void Prefetch()
+    {
+        foreach (AssemblyName reference in root.GetReferencedAssemblies().Where(IsRewritten))
+        {
+            // A failure is thrown again when the world loads the assembly.
+            _ = Task.Run(() => Load(reference), CancellationToken.None);
+        }
+    }
 
     protected override Assembly Load(AssemblyName assemblyName)
     {
-        Assembly original = GetLoadContext(_root)!.LoadFromAssemblyName(assemblyName);
-        string name = assemblyName.Name!;
-        if (original != _root && name is not Channels && name.Split('.')[0] is not "DotNext")
-        {
-            return original;
-        }
+        Assembly original = GetLoadContext(root)!.LoadFromAssemblyName(assemblyName);
+        return original == root || IsRewritten(assemblyName)
+            ? _copies.GetOrAdd(original, one => new(() => LoadCopy(one))).Value
+            : original;
+    }
 
+    private static bool IsRewritten(AssemblyName name) => name.Name is Channels || name.Name!.Split('.')[0] is "DotNext";
+
+    private Assembly LoadCopy(Assembly original)
+    {
         if (original.Location.Length == 0)
         {
             throw new NotSupportedException(
-                $"the simulator needs the file {name}.dll to run DotNext: do not publish the test as a single file");
+                $"the simulator needs the file {original.GetName().Name}.dll to run DotNext: do not publish a single file");
         }
 
-        lock (_gate)
-        {
-            if (!_copies.TryGetValue(name, out Assembly? copy))
-            {
-                using MemoryStream image = CallRewriter.Rewrite(original.Location);
-                copy = LoadFromStream(image);
-                _copies.Add(name, copy);
-            }
-
-            return copy;
-        }
+        using MemoryStream image = CallRewriter.Rewrite(original.Location);
+        return LoadFromStream(image);
     }
 }

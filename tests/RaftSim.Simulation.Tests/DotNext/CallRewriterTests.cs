@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Tests.DotNext;
 /// <summary>Rewritten code gets the clock of its process, or fails the world with the name of its call.</summary>
 public sealed class CallRewriterTests
 {
-    private static readonly Type _rewritten = RewritingContext.LoadCopyOf(typeof(Calls));
+    private static readonly Type _rewritten = new RewritingContext(typeof(Calls).Assembly).CopyOf(typeof(Calls));
 
     [Theory]
     [InlineData(nameof(Calls.CreateTimer), "System.Threading.Timer::.ctor(TimerCallback)")]
