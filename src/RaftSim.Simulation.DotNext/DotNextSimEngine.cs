@@ -44,7 +44,7 @@ internal sealed class DotNextSimEngine : SimEngine
         return
         [
             members, elections, new CommittedOnMembers(world, members, elections), new DurableResponses(world),
-            new WholeMessages(), new LeadersStepDown(world, members), new ConfirmedReads(world, members),
+            new WholeMessages(elections), new LeadersStepDown(world, members), new ConfirmedReads(world, members),
         ];
     }
 }

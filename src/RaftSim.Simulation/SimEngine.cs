@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
@@ -13,6 +14,7 @@ public abstract class SimEngine
 {
     internal const string BuiltInName = "builtin";
 
+    [SuppressMessage("Design", "MA0017", Justification = "Another package of RaftSim derives from it, but users must not.")]
     internal SimEngine()
     {
     }

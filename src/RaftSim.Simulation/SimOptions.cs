@@ -127,7 +127,7 @@ public sealed record SimOptions
     /// </summary>
     internal void Validate()
     {
-        ArgumentNullException.ThrowIfNull(Engine);
+        Rule.Require(Engine is not null, nameof(Engine), "null", "must be an engine");
         Network.Validate();
         Disk.Validate();
         Workload?.Validate();

@@ -166,7 +166,10 @@ internal sealed class UpgradeVoters(
             return new(WithoutReplica(server, start), retired);
         }
 
-        UpgradeStart reduced = IsVoter(server) || absentVoters.Contains(server) ? Without(server, start) : start;
+        // A voter that is counted may be neither: it has returned as a non-voter, or its removal was interrupted on DotNext.
+        bool isCounted = IsVoter(server) || absentVoters.Contains(server)
+            || (!IsReplica(server) && OthersThan(server) + absentVoters.Count < start.Voters);
+        UpgradeStart reduced = isCounted ? Without(server, start) : start;
         return new(reduced, reduced.Voters < start.Voters ? [.. retired, server] : retired);
     }
 
@@ -200,11 +203,10 @@ internal sealed class UpgradeVoters(
     };
 
     // Decrements the target count, unless the other servers are enough to take the place of this one.
-    private UpgradeStart Without(ServerId removed, UpgradeStart start)
-    {
-        int others = servers.Count(server => server.Id != removed && !IsReplica(server.Id));
-        return others < start.Voters ? start with { Voters = start.Voters - 1 } : start;
-    }
+    private UpgradeStart Without(ServerId removed, UpgradeStart start) =>
+        OthersThan(removed) < start.Voters ? start with { Voters = start.Voters - 1 } : start;
+
+    private int OthersThan(ServerId removed) => servers.Count(server => server.Id != removed && !IsReplica(server.Id));
 
     // A record without a version includes the read replicas that vote. They need no replacement when they are demoted or removed.
     private UpgradeStart WithoutReplica(ServerId server, UpgradeStart start) =>

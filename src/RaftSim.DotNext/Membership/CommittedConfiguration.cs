@@ -51,15 +51,15 @@ internal sealed class CommittedConfiguration(DiskId localDisk)
     /// <param name="members">The names of the members.</param>
     /// <param name="addressOf">Resolves the address accepted for a configured server, as with the built-in engine.</param>
     /// <param name="localAddress">The address at which this server runs.</param>
-    public Routes RoutesTo(IEnumerable<string> members, Func<ServerId, ServerAddress> addressOf, ServerAddress localAddress)
+    public Routes RoutesTo(
+        IEnumerable<string> members, Func<ConfiguredServer, ServerAddress> addressOf, ServerAddress localAddress)
     {
         List<Route> routes = [];
         foreach (string name in Current.Names.Union(members, StringComparer.Ordinal))
         {
             if (_servers.TryGetValue(name, out ConfiguredServer server))
             {
-                ServerAddress moved = Current.NameOf(server.Disk) is null ? default : addressOf(server.Id);
-                routes.Add(new(name, server.Disk, moved.IsNone ? server.Address : moved));
+                routes.Add(new(name, server.Disk, Current.NameOf(server.Disk) is null ? server.Address : addressOf(server)));
             }
         }
 

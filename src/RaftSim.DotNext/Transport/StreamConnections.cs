@@ -99,10 +99,12 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId local
         }
     }
 
-    // DotNext keeps a connection for as long as its name is a member, even if it has skipped a list without that name.
+    // DotNext keeps a connection for as long as its name is a member, even if it has skipped a list without that name. After
+    // a move, the process at the former address is a clone.
     private void RequireCurrent(Route route)
     {
-        bool isReplaced = Routes.Find(route.Name) is { } current && current.Disk != route.Disk;
+        bool isReplaced = Routes.Find(route.Name) is { } current
+            && (current.Disk != route.Disk || !current.Address.IsSameAs(route.Address));
         if (isReplaced || !IsConfirmed(route))
         {
             throw new IOException($"the member {route.Name} may be another server than the configuration says");

@@ -1,4 +1,3 @@
-using RaftSim.Raft;
 using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.DotNext;

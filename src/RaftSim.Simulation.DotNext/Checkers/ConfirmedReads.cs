@@ -10,7 +10,9 @@ namespace RaftSim.Simulation.DotNext;
 /// </summary>
 internal sealed class ConfirmedReads(IReadOnlyWorld world, LoggedMembers members) : IBuiltInChecker
 {
-    // When each disk last responded to each server, and when a server last sent the reply to a forwarded request.
+    private readonly Dictionary<ServerMessage, Duration> _sentAt = new(ReferenceEqualityComparer.Instance);
+
+    // When the latest response that a leader has received was sent, and when a server last replied to a forwarded request.
     private readonly Dictionary<(DiskId Leader, DiskId Member), Duration> _respondedAt = [];
     private readonly PerServer<Duration> _repliedAt = new(static _ => new(-1));
 
@@ -22,11 +24,20 @@ internal sealed class ConfirmedReads(IReadOnlyWorld world, LoggedMembers members
     {
         if (envelope.Message.Raft.Kind == RaftMessageKind.AppendReply)
         {
-            _respondedAt[(envelope.ToDisk, envelope.FromDisk)] = world.Now;
+            _sentAt[envelope.Message] = world.Now;
         }
         else if (envelope.Message.Body is ForwardedReply)
         {
             _repliedAt[server] = world.Now;
+        }
+    }
+
+    public void Received(int server, in Envelope envelope)
+    {
+        if (_sentAt.Remove(envelope.Message, out Duration at) && envelope.Message.Raft.Term <= world.At(server).Status.Term
+            && at > _respondedAt.GetValueOrDefault((envelope.ToDisk, envelope.FromDisk)))
+        {
+            _respondedAt[(envelope.ToDisk, envelope.FromDisk)] = at;
         }
     }
 

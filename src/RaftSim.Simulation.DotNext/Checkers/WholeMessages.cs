@@ -7,10 +7,9 @@ namespace RaftSim.Simulation.DotNext;
 /// <summary>
 /// Checks that a message that is cut off changes no log. DotNext hands over the entries of a request while it still reads them.
 /// </summary>
-internal sealed class WholeMessages : IBuiltInChecker
+internal sealed class WholeMessages(ElectedByMembers elections) : IBuiltInChecker
 {
-    // The entries that were sent to each disk, and whether a message with them has arrived whole.
-    private readonly Dictionary<(DiskId Disk, LogIndex Index, Term Term), bool> _hasArrived = [];
+    private readonly HashSet<(DiskId Receiver, LogIndex Index, Term Term)> _received = [];
 
     public string Name => "whole-messages";
 
@@ -18,40 +17,31 @@ internal sealed class WholeMessages : IBuiltInChecker
 
     public bool? HasJudged { get; private set; } = false;
 
-    public void Sent(int server, in Envelope envelope)
-    {
-        foreach (ref readonly LogEntry entry in EntriesOf(envelope))
-        {
-            _hasArrived.TryAdd((envelope.ToDisk, entry.Index, entry.Term), false);
-        }
-    }
-
     public void Received(int server, in Envelope envelope)
     {
-        foreach (ref readonly LogEntry entry in EntriesOf(envelope))
+        ref readonly RaftMessage message = ref envelope.Message.Raft;
+        foreach (ref readonly LogEntry entry in message.Kind == RaftMessageKind.Append ? message.Entries.Span : default)
         {
-            _hasArrived[(envelope.ToDisk, entry.Index, entry.Term)] = true;
+            _received.Add((envelope.ToDisk, entry.Index, entry.Term));
         }
     }
 
     public void Observe(in ServerObservation observation)
     {
-        // A server that starts has its entries from its disk, and a snapshot is no message.
+        // A server that starts has its entries from its disk, a snapshot is no message, and a leader appends its own.
         ref readonly RaftStatus now = ref observation.Now;
+        DiskId author = elections.LeaderOf(now.LastTerm);
         if (observation.Before.Self.IsNone || observation.ChangedFrom > now.LastIndex || now.LastIndex == now.LogStart.Index
-            || !_hasArrived.TryGetValue((observation.Disk, now.LastIndex, now.LastTerm), out bool hasArrived))
+            || author.IsNone || author == observation.Disk)
         {
             return;
         }
 
         HasJudged = true;
-        if (!hasArrived)
+        if (!_received.Contains((observation.Disk, now.LastIndex, now.LastTerm)))
         {
             throw new ViolationException(
                 Name, $"server {observation.Server} has index {now.LastIndex} from a message that has not arrived whole");
         }
     }
-
-    private static ReadOnlySpan<LogEntry> EntriesOf(in Envelope envelope) =>
-        envelope.Message.Raft.Kind == RaftMessageKind.Append ? envelope.Message.Raft.Entries.Span : default;
 }

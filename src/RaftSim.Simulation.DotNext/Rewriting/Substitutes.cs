@@ -22,19 +22,19 @@ internal static class Substitutes
     private static SimProcess Process => SimProcess.Current;
 
     [Replaces(typeof(ThreadPool))]
-    public static bool UnsafeQueueUserWorkItem(IThreadPoolWorkItem item, bool preferLocal) => Post(item);
+    public static bool UnsafeQueueUserWorkItem(IThreadPoolWorkItem item, bool _) => Post(item);
 
     [Replaces(typeof(ThreadPool))]
-    public static bool UnsafeQueueUserWorkItem<T>(Action<T> action, T state, bool preferLocal) =>
+    public static bool UnsafeQueueUserWorkItem<T>(Action<T> action, T state, bool _) =>
         Post(new Action(() => action(state)));
 
     [Replaces(typeof(ThreadPool))]
-    public static bool QueueUserWorkItem<T>(Action<T> action, T state, bool preferLocal) =>
+    public static bool QueueUserWorkItem<T>(Action<T> action, T state, bool _) =>
         ThreadPool.QueueUserWorkItem(action, state, preferLocal: true);
 
     // The exception of an async void method would end the real process.
     [Replaces(typeof(AsyncVoidMethodBuilder), IsInstance = true)]
-    public static void SetException(ref AsyncVoidMethodBuilder builder, Exception exception) =>
+    public static void SetException(ref AsyncVoidMethodBuilder _, Exception exception) =>
         Process.Fail(SimEventLoop.NothingThrows, $"threw {exception}");
 
     // DotNext does this for each lock that it disposes. Formatting the simulator's deep stack would take a twentieth of a run.
@@ -162,8 +162,6 @@ internal static class Substitutes
     private sealed class StableEndPoint(string host, int port, AddressFamily family) : DnsEndPoint(host, port, family)
     {
         private readonly int _hash = (int)TraceHash.Of(MemoryMarshal.AsBytes(host.ToUpperInvariant().AsSpan()), (ulong)port);
-
-        public override bool Equals(object? comparand) => base.Equals(comparand);
 
         public override int GetHashCode() => _hash;
     }

@@ -76,12 +76,6 @@ internal sealed class SimStream : AsyncByteStream
         }
     }
 
-    public override ValueTask DisposeAsync()
-    {
-        Dispose();
-        return ValueTask.CompletedTask;
-    }
-
     /// <summary>Completes the connection of a client, as this new end of its server.</summary>
     public void Accept(SimStream client)
     {

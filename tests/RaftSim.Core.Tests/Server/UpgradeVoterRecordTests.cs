@@ -48,6 +48,22 @@ public sealed class UpgradeVoterRecordTests
         Assert.Equal(recorded, Recorded);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_operator_can_retire_a_voter_that_was_demoted_for_an_unknown_reason(bool wasPruned)
+    {
+        Change(new(ConfigurationChangeKind.Demote, TestCluster.Id(3)) { IsUnrecorded = true }, isWanted: false);
+        if (wasPruned)
+        {
+            Remove(3, isWanted: false);
+        }
+
+        Remove(3, isWanted: true);
+
+        Assert.Equal(2, Recorded);
+    }
+
     [Fact]
     public void Only_missed_voters_can_be_abandoned()
     {

@@ -22,7 +22,8 @@ public sealed class CommittedConfigurationTests
     [Fact]
     public void A_member_that_is_no_longer_configured_is_reached_at_its_last_address()
     {
-        Routes routes = _committed.RoutesTo([NameOf(3)], static id => id == IdOf(1) ? default : new("moved:1"), new(NameOf(3)));
+        Routes routes = _committed.RoutesTo([NameOf(3)],
+            static server => server.Id == IdOf(1) ? server.Address : new("moved:1"), new(NameOf(3)));
 
         Assert.Equal(
             [(DiskOf(1), NameOf(1)), (DiskOf(2), "moved:1"), (DiskOf(3), NameOf(3))],
@@ -32,5 +33,5 @@ public sealed class CommittedConfigurationTests
 
     [Fact]
     public void A_server_at_another_address_says_so_in_its_connections() =>
-        Assert.Equal(new("moved:1"), _committed.RoutesTo([], static _ => default, new("moved:1")).MovedTo);
+        Assert.Equal(new("moved:1"), _committed.RoutesTo([], static server => server.Address, new("moved:1")).MovedTo);
 }

@@ -1,6 +1,5 @@
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
-using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.DotNext;
 

@@ -1,5 +1,4 @@
 using RaftSim.Runtime;
-using RaftSim.Server;
 using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Faults;

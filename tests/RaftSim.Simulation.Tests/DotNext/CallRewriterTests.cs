@@ -15,7 +15,7 @@ public sealed class CallRewriterTests
     [InlineData(nameof(Calls.CatchFailure), "System.Environment::get_TickCount64()")]
     public void A_call_that_would_leave_the_simulation_fails_the_world(string method, string call)
     {
-        Violation violation = DotNextWorld.ViolationOf(() => Rewritten(method)());
+        Violation violation = DotNextWorld.ViolationOf(() => Call(method));
 
         Assert.Equal(SimProcess.StaysInSimulation, violation.Checker);
         Assert.Equal($"server 0 would leave the simulation, because it calls {call} in Calls.{method}", violation.Explanation);
@@ -28,20 +28,20 @@ public sealed class CallRewriterTests
         SimProcess process = world.ProcessOf(0);
         using SimProcess.Scope scope = process.Enter();
 
-        Assert.Equal(process.Time.GetUtcNow(), Rewritten(nameof(Calls.ReadSystemClock))());
+        Assert.Equal(process.Time.GetUtcNow(), Call(nameof(Calls.ReadSystemClock)));
     }
 
-    private static Func<object> Rewritten(string method) => _rewritten.GetMethod(method)!.CreateDelegate<Func<object>>();
+    private static object? Call(string method) => _rewritten.GetMethod(method)!.Invoke(null, null);
 
     private static class Calls
     {
-        public static object CreateTimer() => new Timer(static _ => { });
+        public static Timer CreateTimer() => new(static _ => { });
 
-        public static object CreateThread() => new Thread(static () => { });
+        public static Thread CreateThread() => new(static () => { });
 
-        public static object ReadStopwatch() => Stopwatch.GetTimestamp();
+        public static long ReadStopwatch() => Stopwatch.GetTimestamp();
 
-        public static object ReadSystemClock() => TimeProvider.System.GetUtcNow();
+        public static DateTimeOffset ReadSystemClock() => TimeProvider.System.GetUtcNow();
 
         // DotNext catches all exceptions in many places.
         public static object CatchFailure()

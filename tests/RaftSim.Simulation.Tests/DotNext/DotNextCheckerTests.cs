@@ -76,11 +76,8 @@ public sealed class DotNextCheckerTests
     [Fact]
     public void An_entry_from_a_message_that_is_cut_off_is_found()
     {
-        LogEntry entry = Entry(Status.LastIndex.Next.Value, Status.Term.Value);
+        ServerObservation longer = Observe(_follower, static status => status with { LastIndex = status.LastIndex.Next });
         WholeMessages checker = Find<WholeMessages>();
-        RaftMessage append = Message(RaftMessageKind.Append, Status.Term) with { Entries = new[] { entry } };
-        checker.Sent(_leader, Carry(append, _leader, _follower));
-        ServerObservation longer = Observe(_follower, status => status with { LastIndex = entry.Index });
 
         Assert.Contains("not arrived whole", Caught(checker, () => checker.Observe(longer)), StringComparison.Ordinal);
     }

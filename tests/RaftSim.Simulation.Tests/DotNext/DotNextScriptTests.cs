@@ -32,6 +32,25 @@ public sealed class DotNextScriptTests
             is { Body: ForwardedRequest } or { Raft.Kind: RaftMessageKind.PreVote or RaftMessageKind.Vote });
     }
 
+    // The member is no longer in the leader's proposed configuration, but DotNext still counts it.
+    [Fact]
+    public void A_clone_does_not_acknowledge_the_removal_of_its_original()
+    {
+        SimWorld world = Settled(seed: 1);
+        int leader = world.Leader!.Value;
+        (int original, int other) = ((leader + 1) % 3, (leader + 2) % 3);
+        world.CutLink(leader, original);
+        world.CopyDisk(original);
+        ServerId id = world.Status(original).Self;
+        Assert.True(world.RunUntil(() => !world.Status(leader).Configuration.Contains(id), Duration.Seconds(30)));
+
+        world.CutLink(leader, other);
+        LogIndex committed = world.Node(leader).Consensus!.CommitPosition!.Value.Index;
+        world.RunFor(Duration.Milliseconds(700));
+
+        Assert.Equal(committed, world.Node(leader).Consensus!.CommitPosition!.Value.Index);
+    }
+
     // A transfer has no entry, so only the old leader's reply could tell its outcome.
     [Theory]
     [InlineData(1)]

@@ -130,7 +130,7 @@ public sealed class EngineChoiceTests
     [Fact]
     public Task A_stream_is_cut_after_its_bytes() => RunWithTwoServersAsync(static async (run, leader, follower) =>
     {
-        using StringWriter trace = new();
+        await using StringWriter trace = new();
         ((SimulatedCluster)run.Cluster).World.Trace = trace;
         run.Cluster.CutStream(leader, follower, bytes: 5);
 

@@ -139,7 +139,7 @@ public sealed partial class SimNetwork
         OnOutcome?.Invoke(link.From, link.To, message, outcome);
 
     // The further draw keys of a write to a stream.
-    private sealed class SegmentKey : MessageKey
+    private abstract class SegmentKey : MessageKey
     {
         public const ushort IsOrderly = 15;
         public const ushort StallsAtStart = 16;

@@ -483,7 +483,7 @@ public sealed partial class SimNetwork
     }
 
     // The draw keys of one message.
-    private class MessageKey
+    private abstract class MessageKey
     {
         public const ushort IsDropped = 1;
         public const ushort IsLossReported = 2;

@@ -82,13 +82,13 @@ internal static class SwarmWorlds
         // It runs when the engine is known. Only the built-in one has leases, and several appends in flight.
         ServerOptions Configure(ServerOptions defaults)
         {
-            ServerOptions options = DrawSettings(defaults, draw, disabled);
-            return options with
+            ServerOptions drawn = DrawSettings(defaults, draw, disabled);
+            return drawn with
             {
                 // A server with a fixed ID keeps it after its disk is wiped.
-                Id = draw.PerMille(SwarmKey.HasFixedIds, 500) && Has(SwarmTraits.Ids) ? new ServerId(options.Name) : options.Id,
+                Id = draw.PerMille(SwarmKey.HasFixedIds, 500) && Has(SwarmTraits.Ids) ? new ServerId(drawn.Name) : drawn.Id,
                 ReadLease = hasLeases && Has(SwarmTraits.Leases) && isBuiltIn,
-                InflightAppendsMax = (isBuiltIn ? options : defaults).InflightAppendsMax,
+                InflightAppendsMax = (isBuiltIn ? drawn : defaults).InflightAppendsMax,
                 ClockDriftPpmMax = driftPpmMax,
             };
         }

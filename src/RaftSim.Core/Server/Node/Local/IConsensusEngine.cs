@@ -32,6 +32,12 @@ internal sealed record ConsensusStart(
     public Func<ServerId, ServerAddress> AddressOf { get; init; } = static _ => default;
 
     /// <summary>
+    /// Returns the address at which the votes and acknowledgements of a server count, even while its removal is proposed. The
+    /// address that it was last heard from may be a clone's. It has the restrictions of <see cref="AddressOf"/>.
+    /// </summary>
+    public Func<ConfiguredServer, ServerAddress> RouteTo { get; init; } = static server => server.Address;
+
+    /// <summary>
     /// Returns whether a configured server is <see cref="Announcement.IsTooOld"/>, so that the engine must not send it requests
     /// over connections of its own. It has the restrictions of <see cref="AddressOf"/>.
     /// </summary>

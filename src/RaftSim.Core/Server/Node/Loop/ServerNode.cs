@@ -654,6 +654,7 @@ internal sealed class ServerNode
         ConsensusStart start = new(options, Id, Disk, recovered, now)
         {
             AddressOf = _members.AddressOf,
+            RouteTo = _members.RouteTo,
             IsTooOld = server => _members.IsTooOld(server.Id, server.Disk, _members.AddressOf(server)),
             DeliversOnlyDurable = raftOptions.DeliversOnlyDurable,
         };

@@ -101,17 +101,12 @@ internal sealed class MemberDirectory
     public ServerAddress AddressOf(in ConfiguredServer server) => Addresses.AddressOf(server);
 
     /// <summary>Returns the address of any known server, in the configuration or not; none if it is unknown.</summary>
-    public ServerAddress AddressOf(ServerId id)
-    {
-        if (id == _self.Raft.Leader && _lastHeardLeader?.Id == id)
-        {
-            return _lastHeardLeader.Address;
-        }
+    public ServerAddress AddressOf(ServerId id) => _self.Raft.Configuration.TryFind(id, out ConfiguredServer server)
+        ? RouteTo(server)
+        : LeaderAddressOf(id) ?? Table.FindLatest(id)?.Address ?? default;
 
-        return _self.Raft.Configuration.TryFind(id, out ConfiguredServer server)
-            ? AddressOf(server)
-            : Table.FindLatest(id)?.Address ?? default;
-    }
+    /// <summary>Returns a server's effective address or, if it leads, the address from which it does so.</summary>
+    public ServerAddress RouteTo(ConfiguredServer server) => LeaderAddressOf(server.Id) ?? AddressOf(server);
 
     /// <summary>Returns the member name of a configured server; empty if it is not known.</summary>
     public string NameOf(in ConfiguredServer server) => server.Id == _self.Id ? Names.Own : Names.Of(server);
@@ -163,8 +158,8 @@ internal sealed class MemberDirectory
     /// <summary>Records the leader's address, if the message is from the leader.</summary>
     public void RecordLeaderAddress(in Envelope envelope, in RaftMessage message)
     {
-        // On DotNext, a server without a leader sends heartbeats of term 0. So does a clone of the leader, under its id.
-        bool isFromLeader = message.From == _self.Raft.Leader && message.Term != Term.Zero
+        // A message of an earlier term may come from a clone of the leader. On DotNext, a clone sends heartbeats of term 0.
+        bool isFromLeader = message.From == _self.Raft.Leader && message.Term >= _self.Raft.Term
             && message.Kind is RaftMessageKind.Append or RaftMessageKind.Heartbeat or RaftMessageKind.Snapshot;
         if (isFromLeader)
         {
@@ -199,4 +194,7 @@ internal sealed class MemberDirectory
             $"{DisplayName(server.Id)} has moved from {before} to {envelope.FromAddress}", server.Id);
         return true;
     }
+
+    private ServerAddress? LeaderAddressOf(ServerId id) =>
+        id == _self.Raft.Leader && _lastHeardLeader?.Id == id ? _lastHeardLeader.Address : null;
 }
