@@ -45,6 +45,7 @@ internal sealed class DotNextSimEngine : SimEngine
         [
             members, elections, new CommittedOnMembers(world, members, elections), new DurableResponses(world),
             new WholeMessages(elections), new LeadersStepDown(world, members), new ConfirmedReads(world, members),
+            new TermsSpread(world),
         ];
     }
 }

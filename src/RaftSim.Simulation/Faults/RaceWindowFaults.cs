@@ -65,7 +65,7 @@ internal sealed class RaceWindowFaults(FaultContext fault, int leader)
             windows.AddRange([() => LagBehindSnapshot(leader), () => LagBehindSnapshot(fault.Other(leader))]);
         }
 
-        return windows;
+        return _world.Options.Engine.IsBuiltIn ? windows : [.. windows, .. new DotNextWindows(fault, leader).Applicable(voters)];
     }
 
     // The next leader hears from all servers, but cannot commit its first entry. It receives reads, a write and a membership
@@ -73,12 +73,12 @@ internal sealed class RaceWindowFaults(FaultContext fault, int leader)
     private void ChangeBeforeCommit()
     {
         int next = Successor();
-        fault.AddTrigger(new Victory(fault, Timeout, next, () =>
+        fault.AddTrigger(new ElectionTrigger(fault, Timeout, ElectionSteps.Won, _ =>
         {
             OperatorFaults.TryRemove(fault, next, fault.Other(next));
             fault.KeepQuerying(next, _options.HeartbeatInterval, fault.Draw);
             fault.Flood(next, 1, 0);
-        }));
+        }) { Server = next });
         StallEntries([next], Timeout);
         fault.Send(leader, new TransferLeadershipRequest(null, _world.AddressOf(next).Value));
     }
@@ -202,46 +202,6 @@ internal sealed class RaceWindowFaults(FaultContext fault, int leader)
         server => server != leader && _world.Status(leader).Configuration.IsVoter(_world.Status(server).Self), leader);
 
     private IEnumerable<int> AllBut(int server) => Enumerable.Range(0, _world.ServerCount).Where(other => other != server);
-
-    // Fires once, right after the step in which a server meets a condition, if that happens before the timeout.
-    private sealed class OneShot(
-        FaultContext fault, Duration within, OneShot.Condition isAwaited, Action<int> act) : IFaultTrigger
-    {
-        private readonly Duration _end = fault.World.Now + within;
-        private bool _isOver;
-
-        public delegate bool Condition(in ServerObservation seen);
-
-        public void Observe(in ServerObservation seen)
-        {
-            if (!_isOver && fault.World.Now < _end && isAwaited(seen))
-            {
-                _isOver = true;
-                int server = seen.Server;
-                fault.Later(Duration.Zero, () => act(server));
-            }
-        }
-
-        public void End() => _isOver = true;
-    }
-
-    // Fires once, right after a server has won an election, if that happens before the timeout.
-    private sealed class Victory(FaultContext fault, Duration within, int winner, Action act) : IFaultTrigger
-    {
-        private readonly Duration _end = fault.World.Now + within;
-        private bool _isOver;
-
-        public void ObserveElection(int server, ElectionSteps steps)
-        {
-            if (!_isOver && fault.World.Now < _end && server == winner && steps.HasFlag(ElectionSteps.Won))
-            {
-                _isOver = true;
-                fault.Later(Duration.Zero, act);
-            }
-        }
-
-        public void End() => _isOver = true;
-    }
 
     // Replays the latest vote request to a server, whenever that server has started in the term of the request.
     private sealed class LateVoteRequest(FaultContext fault, int server) : IFaultTrigger

@@ -125,6 +125,31 @@ public sealed class DotNextCheckerTests
         Assert.Equal("leaders-resign", failure.Result!.Violation!.Checker);
     }
 
+    [Fact]
+    public void A_voter_that_does_not_adopt_a_much_higher_term_is_found()
+    {
+        _world.Isolate(_follower);
+        _world.RunFor(Duration.Seconds(3));
+        _world.Pause(_leader, Duration.Seconds(60));
+        _world.At(_leader).LastStatus = new(Status with { Term = Status.Term.Next.Next });
+        Envelope response = Carry(Message(RaftMessageKind.HeartbeatReply, default), _leader, _follower) with
+        {
+            From = Status.Self, FromAddress = _world.AddressOf(_leader),
+        };
+        TermsSpread checker = Find<TermsSpread>();
+
+        string problem = Caught(checker, () =>
+        {
+            for (int i = 0; i < 10; i++)
+            {
+                checker.Received(_follower, response);
+                _world.RunFor(Duration.Milliseconds(400));
+            }
+        });
+
+        Assert.Contains("at least two higher", problem, StringComparison.Ordinal);
+    }
+
     private static RaftMessage Message(RaftMessageKind kind, Term term) =>
         new() { Kind = kind, From = default, To = default, Term = term };
 

@@ -61,6 +61,9 @@ internal sealed class SimProcess
     /// <summary>Whether the process has ended, so that none of its code runs again.</summary>
     public bool HasEnded { get; private set; }
 
+    /// <summary>How long the work items wait that are queued now, in addition to their usual delay.</summary>
+    public Duration Starvation { get; set; }
+
     /// <summary>The monotonic clock.</summary>
     public MonoTime Now => _clock.At(_world.Timeline.Now);
 
@@ -92,7 +95,7 @@ internal sealed class SimProcess
             mean = _server.StepMean * StarvedSteps;
         }
 
-        _world.Loop.Schedule(_world.Timeline.Now + draw.Around(WorkKey.Delay, mean).Nanos, work, this);
+        _world.Loop.Schedule(_world.Timeline.Now + (draw.Around(WorkKey.Delay, mean) + Starvation).Nanos, work, this);
     }
 
     /// <summary>Calls the simulator, outside this process, at a time of its clock.</summary>
