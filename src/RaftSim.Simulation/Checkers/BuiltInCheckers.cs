@@ -110,7 +110,7 @@ internal sealed class BuiltInCheckers(World world)
         new CallersAnswered(ClockOf, TimeoutOf, IsApplying),
         .. IfBuiltIn(
             new VoteLiveness(ClockOf, TimeoutOf, number => world.At(number).Options.ReadLease), new CommitLiveness(ClockOf)),
-        new ResponseLiveness(ClockOf, TimeoutOf, CouldReply, IsRequestOverdue),
+        new ResponseLiveness(ClockOf, TimeoutOf, CouldReply, IsRequestOverdue) { OwesAppends = IsBuiltIn },
         .. IfBuiltIn(new StepDownChecker(ClockOf, TimeoutOf)),
         new Reconnections(world),
     ];

@@ -42,7 +42,7 @@ internal sealed class DotNextWindows(FaultContext fault, int leader)
         }));
     }
 
-    // The followers commit a member list, but the tasks that would take it into use do not run. Then the leader is killed.
+    // The followers commit a member list, but the task that takes it into use may be late. Then the leader is killed.
     private void CampaignWithOldMembers()
     {
         LogIndex before = LatestChangeOf(leader);
@@ -67,7 +67,7 @@ internal sealed class DotNextWindows(FaultContext fault, int leader)
     {
         SimProcess process = _world.At(server).Engine!.Process;
         process.Starvation = Timeout * 4;
-        _world.Log(_world.At(server), $"does not run the tasks that the commit of index {list} starts");
+        _world.Log(_world.At(server), $"delays some tasks that the commit of index {list} starts");
         fault.AddTrigger(new OneShot(
             fault, Timeout,
             (in seen) => seen.Server == server && _world.Node(server).Consensus!.CommitPosition?.Index >= list,

@@ -26,6 +26,9 @@ internal sealed class ResponseLiveness(
     /// <inheritdoc/>
     public bool ObservesClones => false;
 
+    /// <summary>Whether an Append needs a response. On DotNext it needs none once its connection has ended.</summary>
+    public bool OwesAppends { get; init; } = true;
+
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
@@ -67,7 +70,7 @@ internal sealed class ResponseLiveness(
                 follower.Append = null;
             }
         }
-        else if (message.Kind == RaftMessageKind.Append)
+        else if (message.Kind == RaftMessageKind.Append && OwesAppends)
         {
             follower.Append ??= (at, message.Index + (ulong)message.Entries.Length);
         }

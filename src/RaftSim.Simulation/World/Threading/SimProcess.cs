@@ -61,7 +61,7 @@ internal sealed class SimProcess
     /// <summary>Whether the process has ended, so that none of its code runs again.</summary>
     public bool HasEnded { get; private set; }
 
-    /// <summary>How long the work items wait that are queued now, in addition to their usual delay.</summary>
+    /// <summary>How much longer than usual half of the work items wait that are queued now.</summary>
     public Duration Starvation { get; set; }
 
     /// <summary>The monotonic clock.</summary>
@@ -95,7 +95,8 @@ internal sealed class SimProcess
             mean = _server.StepMean * StarvedSteps;
         }
 
-        _world.Loop.Schedule(_world.Timeline.Now + (draw.Around(WorkKey.Delay, mean) + Starvation).Nanos, work, this);
+        Duration starved = Starvation > Duration.Zero && draw.PerMille(WorkKey.IsHeld, 500) ? Starvation : Duration.Zero;
+        _world.Loop.Schedule(_world.Timeline.Now + (draw.Around(WorkKey.Delay, mean) + starved).Nanos, work, this);
     }
 
     /// <summary>Calls the simulator, outside this process, at a time of its clock.</summary>
@@ -235,5 +236,6 @@ internal sealed class SimProcess
         public const ushort IsLate = 2;
         public const ushort PrecedesLoop = 3;
         public const ushort IsStarved = 4;
+        public const ushort IsHeld = 5;
     }
 }
