@@ -127,7 +127,6 @@ public sealed record SimOptions
     /// </summary>
     internal void Validate()
     {
-        Rule.Require(Engine is not null, nameof(Engine), "null", "must be an engine");
         Network.Validate();
         Disk.Validate();
         Workload?.Validate();

@@ -34,7 +34,9 @@ internal sealed class DotNextOfflineLog(LogReading server) : IOfflineLog
         }
 
         // Only a gap that is longer than any log that the simulator recovers needs a further batch.
-        LogBatch batch = recovery.Batches().Single() with { Sequence = 1 };
+        LogBatch[] batches = [.. recovery.Batches()];
+        Invariant.Require(batches.Length == 1, "the simulator writes a recovery in one batch");
+        LogBatch batch = batches[0] with { Sequence = 1 };
         int noops = batch.Entries.ToArray().SelectMany(static slice => slice.ToArray())
             .Count(static entry => entry.Kind == EntryKind.Noop);
         return new(batch, recovery.IsMajority) { Noops = noops };

@@ -21,6 +21,8 @@ internal sealed class DotNextWindows(FaultContext fault, int leader)
 
         if (voters > 3 && fault.Budget.CanRemove())
         {
+            // It is listed twice, because the late task is seldom the only one.
+            yield return CampaignWithOldMembers;
             yield return CampaignWithOldMembers;
         }
     }
@@ -46,7 +48,8 @@ internal sealed class DotNextWindows(FaultContext fault, int leader)
     private void CampaignWithOldMembers()
     {
         LogIndex before = LatestChangeOf(leader);
-        foreach (int follower in Followers)
+        int removed = fault.Other(leader);
+        foreach (int follower in Followers.Where(server => server != removed))
         {
             fault.AddTrigger(new OneShot(
                 fault, Timeout,
@@ -60,7 +63,7 @@ internal sealed class DotNextWindows(FaultContext fault, int leader)
             (in seen) => seen.Server == leader && seen.Now.ConfigurationIndex > before
                 && seen.Now.Commit >= seen.Now.ConfigurationIndex,
             _ => fault.KillAndRestart(leader, Timeout * 4)));
-        OperatorFaults.TryRemove(fault, leader, fault.Other(leader));
+        OperatorFaults.TryRemove(fault, leader, removed);
     }
 
     private void StarveUntilCommit(int server, LogIndex list)

@@ -13,7 +13,8 @@ public sealed class EveryCheckerTests
     [Fact]
     public void Every_checker_is_tripped_by_a_test()
     {
-        IReadOnlyList<IChecker> checkers = new SimWorld(seed: 1).Checkers.All;
+        SimWorld world = new(seed: 1);
+        IChecker[] checkers = [.. world.Checkers.All, .. SimEngine.DotNext.NewCheckers(world.Parts)];
         Regex expects = new(@"\b(Caught|Judge|Evaluate)\(|\bViolation\b|ViolationException|FailedException");
         string[] tests = [.. Sources("tests/RaftSim.Simulation.Tests").Where(text => expects.IsMatch(text))];
         string[] names = Names();
@@ -21,7 +22,7 @@ public sealed class EveryCheckerTests
         AssertEach(names, name =>
         {
             string type = checkers.FirstOrDefault(checker => checker.Name == name)?.GetType().Name ?? name;
-            Regex trips = new($@"""{name}""|\bnew {type}\(|\b{type} \w+ = new\(|\b{type} _\w+;");
+            Regex trips = new($@"""{name}""|\bnew {type}\(|\b{type} \w+ = new\(|\b{type} _\w+;|\bFind<{type}>");
             Assert.True(Array.Exists(tests, trips.IsMatch), $"no test trips {name}");
         });
     }
@@ -29,8 +30,8 @@ public sealed class EveryCheckerTests
     private static string[] Names() =>
     [
         .. Regex.Matches(
-                string.Concat(Sources("src/RaftSim.Simulation")),
-                """(?:new ViolationException\(|\bFail\(|\bnew\(|(?:\b|Invariant)Name =>?)\s*"(?<name>[a-z-]+)""" + "\"",
+                string.Concat(Sources("src/RaftSim.Simulation").Concat(Sources("src/RaftSim.Simulation.DotNext"))),
+                """(?:new ViolationException\(|\bFail\(|\bnew\(|(?:\b|Invariant)Name =>?|NothingThrows =)\s*"(?<name>[a-z-]+)""" + "\"",
                 RegexOptions.ExplicitCapture)
             .Select(match => match.Groups["name"].Value).Except(Watchers),
     ];

@@ -13,7 +13,7 @@ public sealed class DotNextRefusalTests
 
         Assert.Equal(
             "ReadLease: the engine dotnext does not support read leases. Remove that from Configure, or use SimEngine.Builtin",
-            Assert.Throws<ArgumentException>(() => new SimWorld(seed: 1, options: options)).Message);
+            Assert.Throws<NotSupportedException>(() => new SimWorld(seed: 1, options: options)).Message);
     }
 
     [Fact]

@@ -123,7 +123,7 @@ public sealed class DotNextFaultTests
         world.Restart(leader);
         world.RunFor(Duration.Milliseconds(300));
 
-        Assert.All(world.Servers, static server => Assert.Equal(3, server.Status.Configuration.VoterCount));
+        AssertEach(world.Servers, static server => Assert.Equal(3, server.Status.Configuration.VoterCount));
         Assert.False(budget.CanLoseDisk(kept));
     }
 
@@ -147,7 +147,7 @@ public sealed class DotNextFaultTests
 
         ForeignClusterFaults.RequireRejection(world, target: 1);
 
-        Assert.All(world.Servers, static server => Assert.NotNull(server.Engine));
+        AssertEach(world.Servers, static server => Assert.NotNull(server.Engine));
     }
 
     private static void Play(ulong seed, int servers, Action<InstalledCluster, Prng> story)
@@ -158,6 +158,6 @@ public sealed class DotNextFaultTests
         story(cluster, random);
 
         Assert.True(cluster.IsComplete);
-        Assert.All(cluster.World.Servers, static server => Assert.NotNull(server.Engine));
+        AssertEach(cluster.World.Servers, static server => Assert.NotNull(server.Engine));
     }
 }

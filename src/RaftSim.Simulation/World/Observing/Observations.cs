@@ -88,8 +88,9 @@ public readonly struct ServerObservation
     internal SharedStatus SharedNow => _now ?? SharedStatus.Default;
 
     /// <summary>Returns this observation with the configurations that a leader has proposed, even if it hides them.</summary>
-    internal ServerObservation WithProposals() =>
-        new(Server, Incarnation, Disk, SharedBefore.WithProposal(), SharedNow.WithProposal(), Changes, Log, ChangedFrom);
+    internal ServerObservation WithProposals() => new(
+        Server, Incarnation, Disk, SharedBefore.WithProposal ?? SharedBefore, SharedNow.WithProposal ?? SharedNow, Changes, Log,
+        ChangedFrom);
 }
 
 /// <summary>A command that a server's state machine has applied.</summary>

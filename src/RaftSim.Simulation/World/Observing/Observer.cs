@@ -72,7 +72,7 @@ internal sealed class Observer(World world)
     private void Observe(SimServer server, ServerNode node, IObservedLog raft)
     {
         SharedStatus last = server.IsObserved ? server.LastStatus : SharedStatus.Unknown;
-        SharedStatus current = new(raft.Status) { HiddenProposal = raft.HiddenProposal };
+        SharedStatus current = SharedStatus.Of(raft);
         ref readonly RaftStatus before = ref last.Value;
         ref readonly RaftStatus now = ref current.Value;
         RaftChanges changes = Compare(before, now);

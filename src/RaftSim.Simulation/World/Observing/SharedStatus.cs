@@ -33,11 +33,14 @@ internal sealed class SharedStatus(in RaftStatus status)
 
     public ref readonly RaftStatus Value => ref _status;
 
-    /// <inheritdoc cref="IObservedLog.HiddenProposal"/>
-    public (LogIndex Index, Configuration Configuration)? HiddenProposal { get; init; }
+    /// <summary>This status with the <see cref="IObservedLog.HiddenProposal"/> as its configuration, if there is one.</summary>
+    public SharedStatus? WithProposal { get; init; }
 
-    /// <summary>Returns this status with the <see cref="HiddenProposal"/> as its configuration, if there is one.</summary>
-    public SharedStatus WithProposal() => HiddenProposal is var (index, configuration)
-        ? new(Value with { ConfigurationIndex = index, Configuration = configuration })
-        : this;
+    /// <summary>Returns the present status of an engine.</summary>
+    public static SharedStatus Of(IObservedLog engine) => new(engine.Status)
+    {
+        WithProposal = engine.HiddenProposal is var (index, configuration)
+            ? new(engine.Status with { ConfigurationIndex = index, Configuration = configuration })
+            : null,
+    };
 }
