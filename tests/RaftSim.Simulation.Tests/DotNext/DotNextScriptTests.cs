@@ -88,6 +88,31 @@ public sealed class DotNextScriptTests
         Assert.True(world.Result.Judged["voters-replaced"]);
     }
 
+    // The response reaches only DotNext, whereas a server counts as alive by its responses to the peer heartbeats.
+    [Fact]
+    public void A_killed_server_can_be_forced_to_leave_while_its_last_acknowledgement_is_in_flight()
+    {
+        SimWorld world = Settled(seed: 1);
+        int leader = world.Leader!.Value;
+        int killed = (leader + 1) % 3;
+        RemoveServerRequest forceLeave = new(world.Status(killed).Self.Value, null) { OnlyFailed = true };
+        bool hasAcknowledged = false;
+        world.Network.Rule = (from, _, message) =>
+        {
+            hasAcknowledged |= from == killed && message.Message.Raft.Kind == RaftMessageKind.AppendReply;
+            return from == killed && message.Message.Raft.Kind == RaftMessageKind.HeartbeatReply ? Verdict.Drop : Verdict.Keep;
+        };
+        world.RunFor(Duration.Milliseconds(20));
+        hasAcknowledged = false;
+        Assert.True(world.RunUntil(() => hasAcknowledged, Duration.Seconds(1)));
+
+        world.Kill(killed);
+        SimRequest removal = world.Request(leader, forceLeave);
+
+        Assert.True(world.RunUntil(() => removal.IsOver, Duration.Seconds(10)));
+        Assert.IsType<DoneReply>(removal.Reply);
+    }
+
     private static SimWorld Settled(ulong seed)
     {
         SimWorld world = DotNextWorld.WithLeader(servers: 3, seed: seed);

@@ -7,7 +7,8 @@ namespace RaftSim.Simulation.Checkers;
 /// Tracks when one server incarnation last heard from each process, by its own clock. Rules that permit something count every
 /// message. Rules that require something count only the responses that the server cannot have ignored.
 /// </summary>
-internal sealed class LastContactTracker
+/// <param name="engine">The server's engine. DotNext keeps the responses to its Appends from the failure detector.</param>
+internal sealed class LastContactTracker(SimEngine engine)
 {
     private readonly Lookup<DiskId, List<PeerContact>> _byDisk = new();
     private readonly List<PeerContact> _all = [];
@@ -26,12 +27,12 @@ internal sealed class LastContactTracker
             return;
         }
 
-        if (peer.RaftResponse is { } latest && latest.At < now)
+        RaftResponse response = new(now, envelope.Message.Raft.Term, envelope.Message.Raft.AddedAt);
+        peer.ToEngine.Add(response);
+        if (engine.IsBuiltIn || kind == RaftMessageKind.HeartbeatReply)
         {
-            peer.Previous = peer.RaftResponse;
+            peer.ToFailureDetector.Add(response);
         }
-
-        peer.RaftResponse = new RaftResponse(now, envelope.Message.Raft.Term, envelope.Message.Raft.AddedAt);
     }
 
     /// <summary>Returns whether any message from a process with an id has arrived since a time.</summary>
@@ -41,10 +42,10 @@ internal sealed class LastContactTracker
     public bool HasHeardAt(ServerId id, ServerAddress address) => _all.Exists(peer => peer.Id == id && peer.Address == address);
 
     /// <summary>
-    /// Returns when a configured server last responded; <see langword="null"/> if it never did, or has used other addresses.
-    /// Responses at the current instant do not count, because they may arrive after the decision being checked.
+    /// Returns when the failure detector last got a response from a configured server; <see langword="null"/> if it never did,
+    /// or if that server has used other addresses.
     /// </summary>
-    public MonoTime? RespondedAt(in ConfiguredServer server, MonoTime now) => LastResponse(server, now)?.At;
+    public MonoTime? RespondedAt(in ConfiguredServer server, MonoTime now) => Find(server)?.ToFailureDetector.Before(now)?.At;
 
     /// <summary>
     /// Returns whether another voter has responded to a leader in its term, and within an election timeout.
@@ -53,7 +54,8 @@ internal sealed class LastContactTracker
     {
         foreach (ConfiguredServer server in leader.Configuration.Servers)
         {
-            if (server.Suffrage == Suffrage.Voter && server.Id != leader.Self && LastResponse(server, now) is { } response
+            if (server.Suffrage == Suffrage.Voter && server.Id != leader.Self
+                && Find(server)?.ToEngine.Before(now) is { } response
                 && (response.Term, response.AddedAt) == (leader.Term, server.AddedAt) && now - response.At < timeout)
             {
                 return true;
@@ -63,16 +65,10 @@ internal sealed class LastContactTracker
         return false;
     }
 
-    private RaftResponse? LastResponse(in ConfiguredServer server, MonoTime now)
-    {
-        if (!_byDisk.TryFind(server.Disk, out List<PeerContact> peers) || peers is not [var peer]
-            || peer.Address != server.Address)
-        {
-            return null;
-        }
-
-        return peer.RaftResponse is { } latest && latest.At < now ? latest : peer.Previous;
-    }
+    private PeerContact? Find(in ConfiguredServer server) =>
+        _byDisk.TryFind(server.Disk, out List<PeerContact> peers) && peers is [var peer] && peer.Address == server.Address
+            ? peer
+            : null;
 
     private PeerContact Find(in Envelope envelope)
     {
@@ -106,9 +102,19 @@ internal sealed class LastContactTracker
 
         public MonoTime HeardAt { get; set; }
 
-        public RaftResponse? RaftResponse { get; set; }
+        public LatestResponses ToEngine { get; } = new();
 
-        /// <summary>The last response strictly earlier than <see cref="RaftResponse"/>.</summary>
-        public RaftResponse? Previous { get; set; }
+        public LatestResponses ToFailureDetector { get; } = new();
+    }
+
+    // A response at the current instant does not count, because it may arrive after the decision that is being checked.
+    private sealed class LatestResponses
+    {
+        private RaftResponse? _latest;
+        private RaftResponse? _previous;
+
+        public RaftResponse? Before(MonoTime now) => _latest?.At < now ? _latest : _previous;
+
+        public void Add(RaftResponse response) => (_previous, _latest) = (Before(response.At), response);
     }
 }

@@ -17,7 +17,7 @@ internal sealed class ReplyValidity : IBuiltInChecker
 
     private readonly IReadOnlyWorld _world;
     private readonly IdempotencyKeys _keys;
-    private readonly PerServer<LastContactTracker> _contacts = new(_ => new LastContactTracker());
+    private readonly PerServer<LastContactTracker> _contacts;
     private readonly PerServer<Lookup<(CommandId, Term), TrackedCall>> _forwarded = new(_ => new());
     private readonly Lookup<ulong, TrackedCall> _calls = new();
     private readonly Lookup<CommandId, LogIndex> _readsSent = new();
@@ -39,6 +39,7 @@ internal sealed class ReplyValidity : IBuiltInChecker
     {
         _world = world;
         _keys = keys;
+        _contacts = new(_ => new LastContactTracker(world.Options.Engine));
         _shutdown = new GracefulShutdown(world, _contacts, _calls.Contains);
         _waits = new WaitReplyChecker(history);
         ReplyCheckers =
@@ -166,7 +167,7 @@ internal sealed class ReplyValidity : IBuiltInChecker
     /// <inheritdoc/>
     public void Stopped(int server)
     {
-        _contacts[server] = new LastContactTracker();
+        _contacts[server] = new LastContactTracker(_world.Options.Engine);
         _firstLogEnds[server] = null;
         _forwarded[server].Clear();
         _received.Clear();

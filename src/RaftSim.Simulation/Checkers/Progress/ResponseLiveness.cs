@@ -47,8 +47,9 @@ internal sealed class ResponseLiveness(
             return;
         }
 
+        // A heartbeat of term 0 is no leader's: on DotNext, a server without a leader probes the others with it.
         ref readonly RaftMessage message = ref envelope.Message.Raft;
-        bool isStale = message.Kind == RaftMessageKind.Heartbeat && message.Term < follower.Term;
+        bool isStale = message.Kind == RaftMessageKind.Heartbeat && message.Term < follower.Term && message.Term != Term.Zero;
         bool isFromLeader = message.Term == follower.Term && message.From == follower.Leader;
         bool needsResponse = (isStale || isFromLeader) && message.To == follower.Self;
         if (!needsResponse || !Senders.IsMember(follower.Configuration, envelope))

@@ -1,3 +1,4 @@
+using RaftSim.Raft;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation;
@@ -67,10 +68,9 @@ internal sealed class FailedCommandInjector(World world)
         // Servers that restart wait only a moment later.
         for (int round = 0; round < RemovalRoundsMax && _fates.Count > 0 && MayHaveLostMember(); round++)
         {
-            if (IsAnyWaiting() && world.Leader is int leader
-                && Array.Find(world.Servers, server => IsLostMember(server, leader)) is { } lost)
+            if (IsAnyWaiting() && world.Leader is int leader && LostMemberOf(leader) is { } lost)
             {
-                world.Request(leader, new RemoveServerRequest(lost.Status.Self.Value, null));
+                world.Request(leader, new RemoveServerRequest(lost.Value, null));
             }
 
             world.RunFor(Duration.Seconds(1));
@@ -111,16 +111,29 @@ internal sealed class FailedCommandInjector(World world)
         };
     }
 
-    private bool MayHaveLostMember() =>
-        world.Leader is not int leader || Array.Exists(world.Servers, server => IsLostMember(server, leader));
+    private bool MayHaveLostMember() => world.Leader is not int leader || LostMemberOf(leader) is not null;
 
     private bool IsAnyWaiting() => Array.Exists(world.Servers, static server => server.Node?.Skips.Awaited is not null);
 
-    private bool IsLostMember(SimServer server, int leader) =>
-        !world.IsPresent(server.Number) && world.Status(leader).Configuration.Contains(server.Status.Self);
+    // A wiped server with a new id and a new address does not replace its former self.
+    private ServerId? LostMemberOf(int leader)
+    {
+        foreach (ConfiguredServer member in world.Status(leader).Configuration.Servers)
+        {
+            if (!Array.Exists(world.Servers, server => world.IsPresent(server.Number) && IsOrReplaces(server, member)))
+            {
+                return member.Id;
+            }
+        }
+
+        return null;
+
+        static bool IsOrReplaces(SimServer server, ConfiguredServer member) =>
+            server.DiskId == member.Disk || server.Status.Self == member.Id || server.Options.Address == member.Address;
+    }
 
     private bool WasMember(SimServer server, LogIndex index) => !world.IsClone(server.Number)
-        && server.Status.Configuration.TryFind(server.Status.Self, out Raft.ConfiguredServer self) && self.AddedAt < index;
+        && server.Status.Configuration.TryFind(server.Status.Self, out ConfiguredServer self) && self.AddedAt < index;
 
     private static class ThrowKey
     {
