@@ -113,6 +113,14 @@ public sealed class DotNextScriptTests
         Assert.IsType<DoneReply>(removal.Reply);
     }
 
+    [Fact]
+    public void A_new_idle_cluster_has_applied_its_whole_log()
+    {
+        SimWorld world = Settled(seed: 1);
+
+        AssertEach([0, 1, 2], server => Assert.Equal(world.Status(server).LastIndex, world.Status(server).Applied));
+    }
+
     private static SimWorld Settled(ulong seed)
     {
         SimWorld world = DotNextWorld.WithLeader(servers: 3, seed: seed);
