@@ -31,7 +31,8 @@ public sealed class EveryCheckerTests
     [
         .. Regex.Matches(
                 string.Concat(Sources("src/RaftSim.Simulation").Concat(Sources("src/RaftSim.Simulation.DotNext"))),
-                """(?:new ViolationException\(|\bFail\(|\bnew\(|(?:\b|Invariant)Name =>?|NothingThrows =)\s*"(?<name>[a-z-]+)""" + "\"",
+                """(?:new ViolationException\(|\bFail\(|\bnew\(|(?:\b|Invariant)Name =>?|NothingThrows =)\s*"(?<name>[a-z-]+)"""
+                + "\"",
                 RegexOptions.ExplicitCapture)
             .Select(match => match.Groups["name"].Value).Except(Watchers),
     ];

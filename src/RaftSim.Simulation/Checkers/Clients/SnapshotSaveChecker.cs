@@ -255,9 +255,12 @@ internal sealed class SnapshotSaveChecker(
             configured = configured.Previous;
         }
 
+        // A server that joins later never gets a configuration that is not in the log.
+        bool mayLack = configured.Value == 1 && history.EntryAt(configured).Kind != EntryKind.Configuration;
         return manifest switch
         {
-            _ when manifest.ConfigurationIndex != configured => $"the configuration of index {manifest.ConfigurationIndex}",
+            _ when manifest.ConfigurationIndex != configured && !(mayLack && manifest.ConfigurationIndex == LogIndex.Zero) =>
+                $"the configuration of index {manifest.ConfigurationIndex}",
             _ when manifest.Autopilot != settings.AsOf(index) => "other settings",
             _ when manifest.RecordsIndex != version.Index => $"the records of index {manifest.RecordsIndex}",
             _ when blocks[1..^1].Where(static block => block.Span[0] != 0).Select(SessionMap.Decode)

@@ -257,13 +257,16 @@ internal sealed class LivenessUnderFaults(IReadOnlyWorld world)
     // server; the current time if there is no such majority.
     private long StableSince(SimServer server, long now)
     {
+        // On DotNext, an election during a change needs a majority of both the committed and the latest configuration.
         Configuration configuration = server.Status.Configuration;
+        Configuration latest =
+            world.Leader is null ? world.Options.Engine.LatestConfiguration(server).Configuration : configuration;
         int count = 0;
         ulong slowest = ulong.MaxValue;
         foreach (SimServer other in world.Servers)
         {
             ref long since = ref ReachableSince(server.Number, other.Number);
-            bool isEligible = IsVoter(configuration, other) && IsFaultFree(other, now)
+            bool isEligible = IsVoter(configuration, other) && IsVoter(latest, other) && IsFaultFree(other, now)
                 && (other == server || (Reaches(server, other) && Reaches(other, server) && IsUpToDate(server, other)));
             since = isEligible ? Math.Max(since, other.DisturbedAt) : now;
             if (isEligible || other == server)
@@ -273,7 +276,7 @@ internal sealed class LivenessUnderFaults(IReadOnlyWorld world)
             }
         }
 
-        int majority = ReferenceRules.Majority(configuration);
+        int majority = Math.Max(ReferenceRules.Majority(configuration), ReferenceRules.Majority(latest));
         ref Quorum quorum = ref _quorums[server.Number];
         quorum = quorum.Resize(majority, now);
         RecordCatchUp(server, slowest, now);

@@ -40,7 +40,7 @@ public sealed class HelpTests
     [Theory]
     [InlineData("server", "--name --data-dir --http --rpc --peers --join")]
     [InlineData("cluster", "--servers --base-port --data-dir --tls --ephemeral --engine --acl")]
-    [InlineData("simulate", "--seed --seeds --servers --duration --faults --html --shrink")]
+    [InlineData("simulate", "--seed --seeds --servers --duration --faults --engine --html --shrink")]
     [InlineData("operator raft list-peers", "--stale --address --token")]
     public async Task The_usual_options_come_first(string command, string usual)
     {
