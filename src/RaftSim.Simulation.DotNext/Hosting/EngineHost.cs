@@ -86,7 +86,7 @@ internal sealed class EngineHost : IEngineHost
             if (!Process.HasEnded)
             {
                 throw new ViolationException(
-                    "graceful-shutdown", $"the engine of server {_server.Number} has not stopped within {_disposalMax}");
+                    "orderly-stops", $"the engine of server {_server.Number} has not stopped within {_disposalMax}");
             }
         });
 
