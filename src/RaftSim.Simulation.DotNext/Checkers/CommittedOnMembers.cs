@@ -39,8 +39,7 @@ internal sealed class CommittedOnMembers(IReadOnlyWorld world, LoggedMembers mem
         _checked = commit.Index;
         Term term = server.Status.Term;
         ulong prefixHash = server.Log.HashAt(commit.Index);
-        if (!members.Candidates(server.Number, commit.Index)
-            .Any(list => list.Count(disk => _logs.Has(disk, commit.Index, prefixHash)) * 2 > list.Length))
+        if (!members.HasMajority(server.Number, commit.Index, disk => _logs.Has(disk, commit.Index, prefixHash)))
         {
             throw new ViolationException(Name, $"server {server.Number} treats index {commit.Index} as committed in term {term}, "
                 + "but it is not durable on a majority of the members");

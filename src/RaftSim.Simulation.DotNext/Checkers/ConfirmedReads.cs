@@ -60,7 +60,7 @@ internal sealed class ConfirmedReads(IReadOnlyWorld world, LoggedMembers members
 
     private bool IsConfirmed(SimServer leader, Duration since)
     {
-        return members.Candidates(leader.Number, leader.Log.LastIndex).Any(list => list.Count(HasConfirmed) * 2 > list.Length);
+        return members.HasMajority(leader.Number, leader.Log.LastIndex, HasConfirmed);
 
         bool HasConfirmed(DiskId member) =>
             member == leader.DiskId || (_respondedAt.TryGetValue((leader.DiskId, member), out Duration at) && at >= since);

@@ -125,10 +125,11 @@ internal sealed class ElectedByMembers(IReadOnlyWorld world, LoggedMembers membe
 
         DiskId[][] candidates = [.. members.Candidates(server, last)];
         HasJudged |= term > _firstTerm && candidates[0].Length > 1;
-        if (term > _firstTerm && !candidates.Any(list => VotesOf(list) * 2 > list.Length))
+        if (term > _firstTerm && !members.HasMajority(server, last, HasVoted))
         {
+            int votes = candidates[0].Count(HasVoted);
             throw new ViolationException(
-                Name, $"server {server} leads term {term} with {VotesOf(candidates[0])} votes of {candidates[0].Length} members");
+                Name, $"server {server} leads term {term} with {votes} votes of {candidates[0].Length} members");
         }
 
         if (_campaigns.GetValueOrDefault((disk, term)) is { } used
@@ -138,6 +139,6 @@ internal sealed class ElectedByMembers(IReadOnlyWorld world, LoggedMembers membe
                 Name, $"server {server} has won term {term} with a member list that a committed one in its log has replaced");
         }
 
-        int VotesOf(DiskId[] list) => list.Count(voter => voter == disk || _votes.GetValueOrDefault((voter, term)) == disk);
+        bool HasVoted(DiskId voter) => voter == disk || _votes.GetValueOrDefault((voter, term)) == disk;
     }
 }

@@ -67,7 +67,7 @@ internal sealed class LeadersStepDown(IReadOnlyWorld world, LoggedMembers member
         }
 
         Duration silence = timeout * SilentTimeoutsMax;
-        if (!members.Candidates(server.Number, server.Log.LastIndex).Any(list => list.Count(Responds) * 2 > list.Length))
+        if (!members.HasMajority(server.Number, server.Log.LastIndex, Responds))
         {
             throw new ViolationException(
                 Name, $"server {server.Number} still leads term {leader.Term}, although no majority has responded for {silence}");

@@ -76,6 +76,10 @@ internal sealed class LoggedMembers(IReadOnlyWorld world) : IChecker
         }
     }
 
+    /// <summary>Returns whether a condition holds for a majority of one of the <see cref="Candidates"/>.</summary>
+    public bool HasMajority(int server, LogIndex index, Func<DiskId, bool> counts) =>
+        Candidates(server, index).Any(list => list.Count(counts) * 2 > list.Length);
+
     /// <summary>Returns whether another log has a list of these members, but that of a server has none.</summary>
     public bool IsAheadOfLog(int server, DiskId[] list)
     {
