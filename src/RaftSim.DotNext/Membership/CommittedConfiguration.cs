@@ -59,7 +59,8 @@ internal sealed class CommittedConfiguration(DiskId localDisk)
         {
             if (_servers.TryGetValue(name, out ConfiguredServer server))
             {
-                routes.Add(new(name, server.Disk, Current.NameOf(server.Disk) is null ? server.Address : addressOf(server)));
+                ServerAddress address = Current.NameOf(server.Disk) is null ? server.Address : addressOf(server);
+                routes.Add(new(name, server.Disk, address, server.AddedAt));
             }
         }
 

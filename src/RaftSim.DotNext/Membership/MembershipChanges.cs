@@ -136,9 +136,17 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
             return;
         }
 
-        LogIndex appended = next is null ? default : node.Append(EntryKind.Configuration, next.Payload, term);
+        if (next is null)
+        {
+            // The server never gets a member list, so an idle log that ended with one would look as if it were not committed.
+            node.Append(EntryKind.Noop, EntryKinds.NoopPayload, term);
+            _pendingChange = null;
+            return;
+        }
+
+        LogIndex appended = node.Append(EntryKind.Configuration, next.Payload, term);
         Invariant.Require(appended == LogIndex.Zero || appended == LastIndex, "the configuration must get its reserved index");
-        if (next is null || appended == LastIndex)
+        if (appended == LastIndex)
         {
             _pendingChange = null;
         }

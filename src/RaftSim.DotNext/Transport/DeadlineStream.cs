@@ -22,6 +22,9 @@ internal sealed class DeadlineStream(Stream inner, RpcTimeouts timeouts, bool is
     /// <summary>Called before each write. It throws <see cref="IOException"/> if the connection must not be used.</summary>
     public Action? BeforeWrite { get; init; }
 
+    /// <summary>A byte that was read from the connection before, and that the next read returns.</summary>
+    public byte? Unread { get; set; }
+
     /// <summary>Cancelled when a timeout has expired. On a client, it is valid only until the next request.</summary>
     public CancellationToken Expired => _deadline.Token;
 
@@ -32,7 +35,7 @@ internal sealed class DeadlineStream(Stream inner, RpcTimeouts timeouts, bool is
         int count;
         try
         {
-            count = await inner.ReadAsync(buffer, linked.Token).ConfigureAwait(false);
+            count = TakeUnread(buffer.Span) ? 1 : await inner.ReadAsync(buffer, linked.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException e)
         {
@@ -100,6 +103,17 @@ internal sealed class DeadlineStream(Stream inner, RpcTimeouts timeouts, bool is
         }
 
         base.Dispose(disposing);
+    }
+
+    private bool TakeUnread(Span<byte> buffer)
+    {
+        if (Unread is not { } unread || buffer.IsEmpty)
+        {
+            return false;
+        }
+
+        (buffer[0], Unread) = (unread, null);
+        return true;
     }
 
     // DotNext recognizes its own cancellations by their token.

@@ -14,7 +14,8 @@ namespace RaftSim.DotNext;
 /// and it waits for no byte that DotNext does not need.
 /// </remarks>
 /// <param name="inner">Buffers the connection.</param>
-internal sealed class ExactReader(PipeReader inner) : PipeReader
+/// <param name="beforeRequest">Gets the type of each request, and throws <see cref="IOException"/> to refuse it.</param>
+internal sealed class ExactReader(PipeReader inner, Action<byte>? beforeRequest) : PipeReader
 {
     // No other header has this size. It is the length of the frame, whose highest bit marks the last one.
     private const int FrameHeaderBytes = sizeof(int);
@@ -83,6 +84,11 @@ internal sealed class ExactReader(PipeReader inner) : PipeReader
     {
         ReadResult limited = Limit(read, Math.Max(1, _unreadFrameBytes));
         _content = _unreadFrameBytes > 0 ? limited.Buffer : default;
+        if (_unreadFrameBytes == 0 && limited.Buffer.FirstSpan is [byte type])
+        {
+            beforeRequest?.Invoke(type);
+        }
+
         return limited;
     }
 }

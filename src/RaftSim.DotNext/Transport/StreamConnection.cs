@@ -12,13 +12,14 @@ internal sealed class StreamConnection : ConnectionContext, IDuplexPipe
 
     private readonly Stream _stream;
 
-    public StreamConnection(DeadlineStream stream)
+    public StreamConnection(DeadlineStream stream, Action<byte>? beforeRequest = null)
     {
         _stream = stream;
 
         // A timeout also cancels the request handler, which holds a lock that vote requests need.
         ConnectionClosed = stream.Expired;
-        Input = new ExactReader(PipeReader.Create(stream, new StreamPipeReaderOptions(bufferSize: BufferBytes, leaveOpen: true)));
+        PipeReader buffered = PipeReader.Create(stream, new StreamPipeReaderOptions(bufferSize: BufferBytes, leaveOpen: true));
+        Input = new ExactReader(buffered, beforeRequest);
         Output = PipeWriter.Create(stream, new StreamPipeWriterOptions(minimumBufferSize: BufferBytes, leaveOpen: true));
         Transport = this;
     }

@@ -1,9 +1,8 @@
-using System.Buffers.Binary;
 using System.Net;
 using System.Security.Cryptography;
-using System.Text;
 using Microsoft.AspNetCore.Connections;
 using RaftSim.Runtime;
+using static RaftSim.DotNext.Introduction;
 
 namespace RaftSim.DotNext;
 
@@ -14,7 +13,8 @@ namespace RaftSim.DotNext;
 /// <remarks>
 /// A server that is not running at its configured address may be a clone, which must not receive votes. It sends the target id
 /// with its bits inverted, followed by its own id and a hash of its address. Only a peer that has accepted the address change
-/// accepts the connection.
+/// accepts the connection. A clone may also run at the configured address, and an address may change while a connection is open.
+/// So the client follows the acknowledgement with its <see cref="Introduction"/>, by which each request for a vote is checked.
 /// </remarks>
 /// <param name="transport">Carries the streams.</param>
 /// <param name="localDisk">The id of this server's data directory.</param>
@@ -22,8 +22,11 @@ namespace RaftSim.DotNext;
 internal sealed class StreamConnections(IStreamTransport transport, DiskId localDisk, RpcTimeouts timeouts)
     : IConnectionFactory, IConnectionListenerFactory, IDisposable
 {
-    private const int DiskBytes = 16;
-    private const byte HandshakeAck = 1;
+    // Release 0.14.0 acknowledges with 1, and as a client it ignores the value and sends no introduction.
+    private const byte AckWithIntroduction = 2;
+
+    // DotNext's types of requests.
+    private const byte Vote = 1, PreVote = 7;
 
     private readonly BackgroundDialer<(Route Route, ServerAddress MovedTo)> _dialer = new(timeouts.Connect);
     private volatile Routes _routes = new([], default);
@@ -66,7 +69,7 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId local
         Stream stream = await _dialer.ConnectAsync((route, routes.MovedTo), Dial, cancellationToken).ConfigureAwait(false);
         return new StreamConnection(new(stream, timeouts, isClient: true) { BeforeWrite = () => RequireUsable(route) });
 
-        Task<Stream> Dial(CancellationToken token) => DialAsync(route, routes.MovedTo, token);
+        Task<Stream> Dial(CancellationToken token) => DialAsync(route, routes, token);
     }
 
     /// <inheritdoc/>
@@ -77,16 +80,6 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId local
     public void Dispose() => _dialer.Dispose();
 
     private static DiskId Inverse(DiskId disk) => new(~disk.High, ~disk.Low);
-
-    private static byte[] HashOf(ServerAddress address) => SHA256.HashData(Encoding.UTF8.GetBytes(address.Value));
-
-    private static byte[] BytesOf(DiskId disk)
-    {
-        byte[] bytes = new byte[DiskBytes];
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes, disk.High);
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(sizeof(ulong)), disk.Low);
-        return bytes;
-    }
 
     private static IOException SilenceOf(Route route) => new($"the member {route.Name} does not respond to heartbeats");
 
@@ -111,16 +104,21 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId local
         }
     }
 
-    private async Task<Stream> DialAsync(Route route, ServerAddress movedTo, CancellationToken token)
+    private async Task<Stream> DialAsync(Route route, Routes routes, CancellationToken token)
     {
-        byte[] handshake = movedTo.IsNone
+        byte[] handshake = routes.MovedTo.IsNone
             ? BytesOf(route.Disk)
-            : [.. BytesOf(Inverse(route.Disk)), .. BytesOf(localDisk), .. HashOf(movedTo)];
+            : [.. BytesOf(Inverse(route.Disk)), .. BytesOf(localDisk), .. HashOf(routes.MovedTo)];
         Stream stream = await transport.OpenStreamAsync(route.Address, token).ConfigureAwait(false);
         try
         {
             await stream.WriteAsync(handshake, token).ConfigureAwait(false);
             await stream.ReadExactlyAsync(handshake.AsMemory(0, 1), token).ConfigureAwait(false);
+            if (handshake[0] == AckWithIntroduction)
+            {
+                await stream.WriteAsync(Introduction.Of(localDisk, routes).Encode(), token).ConfigureAwait(false);
+            }
+
             return stream;
         }
         catch
@@ -148,8 +146,11 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId local
             using CancellationTokenSource timeout = new(timeouts.Connect);
             if (await ValidateHandshakeAsync(stream, timeout.Token).ConfigureAwait(false))
             {
-                await stream.WriteAsync(new[] { HandshakeAck }, timeout.Token).ConfigureAwait(false);
-                if (listener.TryAdd(new StreamConnection(new(stream, timeouts, isClient: false))))
+                await stream.WriteAsync(new[] { AckWithIntroduction }, timeout.Token).ConfigureAwait(false);
+
+                // A client without an introduction may keep its connection unused for twice its own timeout.
+                timeout.CancelAfter(timeouts.Connect * 3);
+                if (listener.TryAdd(await ReadIntroductionAsync(stream, timeout.Token).ConfigureAwait(false)))
                 {
                     return;
                 }
@@ -161,6 +162,25 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId local
         }
 
         await stream.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private async Task<StreamConnection> ReadIntroductionAsync(Stream stream, CancellationToken token)
+    {
+        byte[] first = new byte[1];
+        await stream.ReadExactlyAsync(first, token).ConfigureAwait(false);
+        if (first[0] != Marker)
+        {
+            return new(new(stream, timeouts, isClient: false) { Unread = first[0] });
+        }
+
+        Introduction client = await Introduction.ReadAsync(stream, token).ConfigureAwait(false);
+        return new(new(stream, timeouts, isClient: false), beforeRequest: type =>
+        {
+            if (type is Vote or PreVote && !client.MayCampaign(Routes))
+            {
+                throw new ConnectionResetException("the candidate does not run at its effective address");
+            }
+        });
     }
 
     private async Task<bool> ValidateHandshakeAsync(Stream stream, CancellationToken token)
@@ -188,7 +208,8 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId local
 /// <param name="Name">The name by which DotNext knows it.</param>
 /// <param name="Disk">The id of its data directory.</param>
 /// <param name="Address">The address accepted for it.</param>
-internal sealed record Route(string Name, DiskId Disk, ServerAddress Address);
+/// <param name="AddedAt">The index of its entry in the configuration.</param>
+internal sealed record Route(string Name, DiskId Disk, ServerAddress Address, LogIndex AddedAt = default);
 
 /// <summary>The routing table for all servers.</summary>
 /// <param name="Members">The members and the non-voters.</param>

@@ -107,7 +107,7 @@ internal sealed class RpcDecoder
         var type = (RpcType)fields.Byte();
         if (!Enum.IsDefined(type))
         {
-            // A request for metadata, which tests a connection.
+            // The client's introduction, or a request for metadata, which tests a connection.
             return default;
         }
 

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Microsoft.AspNetCore.Connections;
 using RaftSim.DotNext;
 using RaftSim.Runtime;
@@ -27,6 +28,24 @@ public sealed class StreamConnectionsTests
         await Assert.ThrowsAnyAsync<IOException>(() => ConnectAsync(_server, new("copy:1")));
         await Assert.ThrowsAnyAsync<IOException>(() => ConnectAsync(new(3, 3), new("a:2")));
         await ConnectAsync(_server, new("a:2"));
+    }
+
+    [Fact]
+    public async Task A_client_of_the_last_release_is_heard_without_an_introduction()
+    {
+        LoopbackHub hub = new();
+        await using LoopbackTransport caller = hub.Connect(new("a:2"), static _ => { });
+        await using LoopbackTransport server = hub.Connect(new("b:2"), static _ => { });
+        using StreamConnections accepting = new(server, _server, new(TimeSpan.FromHours(1)));
+        await using IConnectionListener listener = await accepting.BindAsync(MemberList.EndPointOf("b:1"));
+        await using Stream stream = await caller.OpenStreamAsync(server.Address);
+        await stream.WriteAsync(Introduction.BytesOf(_server));
+        await stream.ReadExactlyAsync(new byte[1]).AsTask().DefaultTimeout();
+
+        await stream.WriteAsync(new byte[] { 7, 8, 9 });
+
+        ConnectionContext connection = (await listener.AcceptAsync().AsTask().DefaultTimeout())!;
+        Assert.Equal([7, 8, 9], (await connection.Transport.Input.ReadAtLeastAsync(3)).Buffer.ToArray());
     }
 
     private static async Task ConnectAsync(DiskId meant, ServerAddress movedTo)

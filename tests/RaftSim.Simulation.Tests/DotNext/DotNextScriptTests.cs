@@ -1,3 +1,4 @@
+using RaftSim.DotNext;
 using RaftSim.Raft;
 using RaftSim.Server;
 
@@ -30,6 +31,41 @@ public sealed class DotNextScriptTests
         Assert.Contains(toClone, static message => message.Message.Raft.Kind == RaftMessageKind.HeartbeatReply);
         Assert.DoesNotContain(toClone, static message => message.Message
             is { Body: ForwardedRequest } or { Raft.Kind: RaftMessageKind.PreVote or RaftMessageKind.Vote });
+    }
+
+    // The copy runs at the address that the configuration has, so only the others' peer lists show that the server has moved.
+    [Fact]
+    public void An_old_copy_at_the_former_address_of_a_moved_server_gets_no_vote()
+    {
+        const int Copy = 2;
+        SimWorld world = Settled(seed: 1);
+        int moved = world.CopyDisk(Copy);
+        Array.ForEach([0, 1, Copy, moved], world.Kill);
+        world.Parts.Addresses.Move([0, 1], [world.Parts.Addresses.NewAddress(), world.Parts.Addresses.NewAddress()]);
+        List<RaftMessage> requests = [], responses = [];
+        world.Network.Rule = (from, _, sent) =>
+        {
+            RaftMessage message = sent.Message.Raft;
+            bool asks = message.Kind is RaftMessageKind.PreVote or RaftMessageKind.Vote;
+            requests.AddRange(asks && from == Copy ? [message] : []);
+            responses.AddRange(message.Kind is RaftMessageKind.PreVoteReply or RaftMessageKind.VoteReply ? [message] : []);
+            return asks && from != Copy ? Verdict.Drop : Verdict.Keep;
+        };
+        Array.ForEach([0, 1, moved], server => Start(server, third: moved));
+        world.RunFor(Duration.Seconds(3));
+
+        Start(Copy, third: Copy);
+        world.RunFor(Duration.Seconds(10));
+
+        Assert.NotEmpty(requests);
+        Assert.Empty(responses);
+
+        void Start(int server, int third)
+        {
+            ListedPeer[] peers = [.. world.Parts.Addresses.Peers[..2], new("s2", world.At(third).Options.Address)];
+            world.At(server).Options = world.At(server).Options with { Peers = peers };
+            world.Restart(server);
+        }
     }
 
     // The member is no longer in the leader's proposed configuration, but DotNext still counts it.
@@ -119,6 +155,25 @@ public sealed class DotNextScriptTests
         SimWorld world = Settled(seed: 1);
 
         AssertEach([0, 1, 2], server => Assert.Equal(world.Status(server).LastIndex, world.Status(server).Applied));
+    }
+
+    // The first leader has committed its own entries on no other server, so the next one appends the first member list.
+    [Fact]
+    public void An_idle_cluster_has_applied_its_whole_log_after_its_first_leader_has_failed()
+    {
+        SimWorld world = new(seed: 1, servers: 3, DotNextWorld.Options);
+        world.Network.Rule = static (from, _, sent) =>
+            from == 0 && sent.Message.Raft.Entries.ToArray().Any(static entry => EntryKinds.IsMemberList(entry))
+                ? Verdict.Drop
+                : Verdict.Keep;
+        Assert.True(world.RunUntil(() => world.Leader == 0, Duration.Seconds(10)));
+        world.RunFor(Duration.Milliseconds(100));
+
+        world.Kill(0);
+        Assert.True(world.RunUntil(() => world.Leader is not null, Duration.Seconds(10)));
+        world.RunFor(Duration.Seconds(1));
+
+        AssertEach([1, 2], server => Assert.Equal(world.Status(server).LastIndex, world.Status(server).Applied));
     }
 
     private static SimWorld Settled(ulong seed)
