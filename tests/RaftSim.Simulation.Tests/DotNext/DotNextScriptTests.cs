@@ -68,6 +68,48 @@ public sealed class DotNextScriptTests
         }
     }
 
+    [Fact]
+    public void A_leader_reconnects_to_the_new_addresses_before_their_entry_is_committed()
+    {
+        SimWorld world = Settled(seed: 1);
+        world.Network.Rule = static (_, _, sent) => HasConfiguration(sent) ? Verdict.Drop : Verdict.Keep;
+        world.Readdress(0, 1, 2);
+        Assert.True(world.RunUntil(() => world.Leader is int one && IsConfiguredAtItsAddress(world, one), Duration.Seconds(30)));
+        int leader = world.Leader!.Value;
+        Term term = world.Status(leader).Term;
+        world.RunFor(Duration.Milliseconds(100));
+
+        world.Network.Rule = null;
+        Array.ForEach([1, 2], offset => world.ResetLink(leader, (leader + offset) % 3));
+        world.RunFor(Duration.Seconds(5));
+
+        Assert.Equal((leader, term), (world.Leader, world.Status(leader).Term));
+        AssertEach([0, 1, 2], server => Assert.True(IsConfiguredAtItsAddress(world, server)));
+    }
+
+    // Only the leader knows that the entry with the second addresses is committed.
+    [Fact]
+    public void Two_servers_elect_a_leader_after_they_have_moved_back()
+    {
+        SimWorld world = DotNextWorld.WithLeader(servers: 2);
+        world.RunFor(Duration.Seconds(1));
+        ServerAddress[] first = [world.AddressOf(0), world.AddressOf(1)];
+        LogIndex before = world.Status(0).ConfigurationIndex;
+        world.Readdress(0, 1);
+        Assert.True(world.RunUntil(
+            () => world.Leader is int one && world.Node(one).Consensus!.SettledConfiguration.Servers[0].AddedAt > before,
+            Duration.Seconds(30)));
+        int leader = world.Leader!.Value;
+        world.Kill(1 - leader);
+        world.RunFor(Duration.Milliseconds(300));
+        world.Kill(leader);
+
+        world.Parts.Addresses.Move([0, 1], first);
+        Array.ForEach([0, 1], world.Restart);
+
+        Assert.True(world.RunUntil(() => world.Leader is not null, Duration.Seconds(60)));
+    }
+
     // The member is no longer in the leader's proposed configuration, but DotNext still counts it.
     [Fact]
     public void A_clone_does_not_acknowledge_the_removal_of_its_original()
@@ -175,6 +217,13 @@ public sealed class DotNextScriptTests
 
         AssertEach([1, 2], server => Assert.Equal(world.Status(server).LastIndex, world.Status(server).Applied));
     }
+
+    private static bool HasConfiguration(Envelope sent) => sent.Message.Raft.Kind == RaftMessageKind.Append
+        && sent.Message.Raft.Entries.ToArray().Any(static entry => entry.Kind == EntryKind.Configuration);
+
+    private static bool IsConfiguredAtItsAddress(SimWorld world, int server) =>
+        world.Status(server).Configuration.TryFind(world.Status(server).Self, out ConfiguredServer entry)
+        && entry.Address == world.AddressOf(server);
 
     private static SimWorld Settled(ulong seed)
     {

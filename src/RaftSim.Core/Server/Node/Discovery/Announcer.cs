@@ -56,7 +56,7 @@ internal sealed class Announcer(
         outbox.Respond(envelope, Lane.Datagram, ServerMessage.Of(Build(envelope.FromAddress) with { ReplacedCommit = commit }));
 
     /// <summary>Builds the default announcement for a receiver.</summary>
-    public Announcement Build(ServerAddress receiver) => Build(receiver, members.LocalEntry, skips.Announced);
+    public Announcement Build(ServerAddress receiver) => Build(receiver, members.LoggedEntry, skips.Announced);
 
     private Announcement Build(ServerAddress receiver, in ConfiguredServer localEntry, SkipList agreed) => new()
     {

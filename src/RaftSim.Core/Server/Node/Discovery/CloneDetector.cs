@@ -29,7 +29,7 @@ internal sealed class CloneDetector(
         }
 
         // The process with the newer configuration entry is better informed about which of the two is the original.
-        ConfiguredServer localEntry = members.LocalEntry;
+        ConfiguredServer localEntry = members.LoggedEntry;
         bool isOriginal = members.Addresses.PreviousAddress(localEntry).IsNone && announcement.AddedAt <= localEntry.AddedAt;
         RecordClone(envelope.FromAddress, isOriginal, now);
         if (announcement.WantsAnswer)

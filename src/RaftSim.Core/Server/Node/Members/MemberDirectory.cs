@@ -51,6 +51,10 @@ internal sealed class MemberDirectory
             ? entry
             : default;
 
+    /// <summary>This server's last entry in its log, which DotNext uses only once it is committed.</summary>
+    public ConfiguredServer LoggedEntry =>
+        _self.Raft.LatestConfiguration.TryFind(_self.Id, out ConfiguredServer entry) ? entry : LocalEntry;
+
     /// <summary>Initializes from a consensus engine that has just started.</summary>
     public void Start(MonoTime now)
     {
@@ -106,7 +110,9 @@ internal sealed class MemberDirectory
         : LeaderAddressOf(id) ?? Table.FindLatest(id)?.Address ?? default;
 
     /// <summary>Returns a server's effective address or, if it leads, the address from which it does so.</summary>
-    public ServerAddress RouteTo(ConfiguredServer server) => LeaderAddressOf(server.Id) ?? AddressOf(server);
+    /// <param name="server">Its entry. A proposed one takes precedence, because that has replaced the server's move.</param>
+    public ServerAddress RouteTo(ConfiguredServer server) => LeaderAddressOf(server.Id) ?? AddressOf(
+        _self.Raft.Configuration.TryFind(server.Id, out ConfiguredServer latest) && latest.Disk == server.Disk ? latest : server);
 
     /// <summary>Returns the member name of a configured server; empty if it is not known.</summary>
     public string NameOf(in ConfiguredServer server) => server.Id == _self.Id ? Names.Own : Names.Of(server);
