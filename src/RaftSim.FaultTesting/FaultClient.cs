@@ -6,15 +6,18 @@ namespace RaftSim.Testing;
 /// <summary>What the client code of a fault test may use. Each client has its own, and runs one operation at a time.</summary>
 public sealed class FaultClient
 {
+    // Nobody disposes these sessions, and a run is shorter than their lifetime.
+    private static readonly ClientSessionOptions _sessionOptions = new() { KeepsAlive = false };
+
     private readonly IOperator _server;
     private ClientSession? _session;
 
-    internal FaultClient(int number, IOperator server, TimeProvider time)
+    internal FaultClient(int number, IOperator server)
     {
         _server = server;
         Number = number;
-        Raft = new(server) { ConfigureSession = ConfigureSession, Time = time };
-        Time = time;
+        Raft = new(server);
+        Time = IOperatorWithTime.Of(server);
     }
 
     /// <summary>The number of the client, unique in its run.</summary>
@@ -31,7 +34,8 @@ public sealed class FaultClient
 
     /// <summary>Returns this client's session, which the first call opens.</summary>
     /// <exception cref="RaftRequestException">No session could be opened.</exception>
-    public async Task<ClientSession> GetSessionAsync() => _session ??= await Raft.OpenSessionAsync().ConfigureAwait(false);
+    public async Task<ClientSession> GetSessionAsync() =>
+        _session ??= await Raft.OpenSessionAsync(_sessionOptions).ConfigureAwait(false);
 
     /// <summary>Sends an operator's request, such as one for autopilot's configuration.</summary>
     /// <typeparam name="TReply">The type of the reply to the request.</typeparam>
@@ -40,11 +44,7 @@ public sealed class FaultClient
         where TReply : ServerReply =>
         RaftClient.Expect<TReply>(await _server.RequestAsync(request, cancellationToken).ConfigureAwait(false));
 
-    internal ClientSession CreateReopeningSession() => ClientSession.AutoReopening(_server, ConfigureSession(new()));
-
-    // Disposing a session that renews itself would continue on the thread pool. A run is shorter than a session's lifetime.
-    private ClientSessionOptions ConfigureSession(ClientSessionOptions options) =>
-        options with { Time = Time, KeepsAlive = false };
+    internal ClientSession CreateReopeningSession() => ClientSession.AutoReopening(_server, _sessionOptions);
 }
 
 /// <summary>The services that typed client code or a leader job gets from dependency injection in production.</summary>

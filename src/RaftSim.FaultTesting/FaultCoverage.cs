@@ -28,13 +28,14 @@ public sealed class FaultCoverage
     {
         ClusterDriver cluster = run.Cluster;
         Schedules = 1;
+        TraceHash = cluster.TraceHash;
         Warnings = [.. cluster.Setup.Warnings.Distinct(StringComparer.Ordinal)];
         UnknownOutcomes = run.Operations.UnknownOutcomes;
         Elections = cluster.Events.Elections;
         Restores = cluster.Events.Restores;
         Prunings = cluster.Events.Prunings;
-        _hasIdleJob = run.Jobs.Exists(static job => !job.HasSentRequest);
-        _jobCommands = cluster.Setup.HasLeaderJob ? 0 : null;
+        _hasIdleJob = run.Hosted.HasIdleJob;
+        _jobCommands = cluster.Setup is { HasHostedCode: true } or { LeaderJob: not null } ? 0 : null;
         CheckedCalls = checkedCalls;
         _calls = run.Operations.Calls;
         _kinds.UnionWith(cluster.Setup.Codec.DeclaredKinds);
@@ -76,6 +77,9 @@ public sealed class FaultCoverage
 
     /// <summary>What the test does not cover, although it may seem to. Each is also written to the console, once.</summary>
     public IReadOnlyList<string> Warnings { get; private init; } = [];
+
+    /// <summary>The sum of the hashes of all simulated runs.</summary>
+    internal UInt128 TraceHash { get; private init; }
 
     /// <summary>The calls that the default model has checked; <see langword="null"/> if it does not apply.</summary>
     internal int? CheckedCalls { get; private init; }
@@ -139,6 +143,7 @@ public sealed class FaultCoverage
         FaultCoverage sum = new()
         {
             Schedules = Schedules + run.Schedules,
+            TraceHash = TraceHash + run.TraceHash,
             CommandsApplied = CommandsApplied + run.CommandsApplied,
             CommandsRefused = CommandsRefused + run.CommandsRefused,
             UnknownOutcomes = UnknownOutcomes + run.UnknownOutcomes,
@@ -186,7 +191,7 @@ public sealed class FaultCoverage
         }
         else if (operation.Source == OperationSource.LeaderJob)
         {
-            if (run.Jobs.Count > 0)
+            if (run.Cluster.Setup.HasHostedCode)
             {
                 _jobRefusal ??= refusal;
             }

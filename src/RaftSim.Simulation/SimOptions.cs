@@ -1,3 +1,4 @@
+using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
@@ -69,6 +70,12 @@ public sealed record SimOptions
     public Func<ulong, byte[]>? LeaderJob { get; init; }
 
     /// <summary>
+    /// Adds your services, as in production. Each start of a server gets a new host, in which its hosted services and leader jobs
+    /// run in virtual time. A crash drops their work, and a graceful stop cancels it first. Default: no services.
+    /// </summary>
+    public Action<IServiceCollection>? Services { get; init; }
+
+    /// <summary>
     /// Changes the options of a server, by its number, once before its first start. Use <c>with</c>, or
     /// <see cref="SimServerExtensions.WithRedundancyZone"/>, <see cref="SimServerExtensions.WithUpgradeVersion"/>,
     /// <see cref="SimServerExtensions.WithNonVotingServer"/>, <see cref="SimServerExtensions.WithLeaderPriority"/> and
@@ -99,6 +106,21 @@ public sealed record SimOptions
     /// Returns the queries by which states are compared, in a world whose script sends the user's commands without a workload.
     /// </summary>
     internal Func<IEnumerable<byte[]>>? SampleQueries { get; init; }
+
+    /// <summary>Creates the connection of a server's services. Default: it leads straight to that server.</summary>
+    internal Func<SimProcess, UserConnection>? ConnectServices { get; init; }
+
+    /// <summary>Whether <see cref="Services"/> has only leader jobs of a fault test, which need no startup hook.</summary>
+    internal bool HasOnlyLeaderJobs { get; init; }
+
+    /// <summary>The fixtures of the run. Default: a world with <see cref="Services"/> has its own.</summary>
+    internal RunScope? Scope { get; init; }
+
+    /// <summary>How many real seconds one call of the user's code may compute.</summary>
+    internal int HangSeconds { get; init; } = 30;
+
+    /// <summary>Runs when the cluster has recovered from the faults of a run, while the services can write.</summary>
+    internal Action<SimWorld>? AfterRecovery { get; init; }
 
     /// <summary>Creates additional checkers that need their world.</summary>
     internal Func<SimWorld, IChecker[]> CheckersOf { get; init; } = static _ => [];

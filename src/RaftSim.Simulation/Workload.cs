@@ -1,3 +1,5 @@
+using RaftSim.Server;
+
 namespace RaftSim.Simulation;
 
 /// <summary>
@@ -78,6 +80,28 @@ public sealed record Workload
     {
         ArgumentNullException.ThrowIfNull(command);
         return new Workload { Command = command, Query = query };
+    }
+
+    /// <summary>The same for a typed state machine, with your own commands and queries.</summary>
+    /// <typeparam name="TState">The state.</typeparam>
+    /// <typeparam name="TCommand">The commands.</typeparam>
+    /// <typeparam name="TCommandResult">Their result.</typeparam>
+    /// <typeparam name="TQuery">The queries.</typeparam>
+    /// <typeparam name="TQueryResult">Their result.</typeparam>
+    /// <param name="machine">Any instance. Only its serializer is used.</param>
+    /// <param name="command">Generates a command that depends only on the random source.</param>
+    /// <param name="query">Generates a query in the same way. Default: the state machine is never queried.</param>
+    public static Workload For<TState, TCommand, TCommandResult, TQuery, TQueryResult>(
+        TypedStateMachine<TState, TCommand, TCommandResult, TQuery, TQueryResult> machine,
+        Func<Prng, TCommand> command,
+        Func<Prng, TQuery>? query = null)
+    {
+        ArgumentNullException.ThrowIfNull(machine);
+        ArgumentNullException.ThrowIfNull(command);
+        RaftSerializer serializer = machine.TypedSerializer;
+        return Of(
+            random => serializer.RequestToBytes(command(random)),
+            query is null ? null : random => serializer.RequestToBytes(query(random)));
     }
 
     /// <summary>

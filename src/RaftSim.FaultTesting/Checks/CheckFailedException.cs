@@ -4,10 +4,6 @@ namespace RaftSim.Testing;
 /// <param name="describe">Returns the message. Most failures are discarded by shrinking, so it runs only on demand.</param>
 internal sealed class CheckFailedException(Func<string> describe) : Exception
 {
-    /// <summary>Ends a message about the user's code that has not finished.</summary>
-    public const string EscapeHint =
-        ". On the simulator, it may have escaped the simulation to the thread pool, as CancelAsync and Parallel.ForEachAsync do";
-
     private readonly Lazy<string> _message = new(describe);
 
     public CheckFailedException(string message) : this(() => message) { }
@@ -16,6 +12,9 @@ internal sealed class CheckFailedException(Func<string> describe) : Exception
 
     /// <summary>The operations that suffice to violate a model; <see langword="null"/> for other checks.</summary>
     public Lazy<HistoryEntry[]>? History { get; init; }
+
+    /// <summary>How many entries of the log have led to the failure; <see langword="null"/> for all.</summary>
+    public int? Entries { get; init; }
 
     public static void ThrowIf(string? violation)
     {

@@ -1,4 +1,6 @@
 using RaftSim.Autopilot;
+using RaftSim.Server;
+using RaftSim.Simulation;
 
 namespace RaftSim.Testing;
 
@@ -26,15 +28,15 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
             await run.UpgradeAsync(server);
         }
 
+        run.Hosted.DelayMilliseconds = 0;
         await ConvergeAsync();
         await WaitForClientsAsync();
-        foreach (LeaderJobHost job in run.Jobs)
+        foreach (EventualCondition eventual in _cluster.Setup.Eventually)
         {
-            await job.StopAsync();
+            await RequireAsync(eventual);
         }
 
-        // A job's last command may be delayed.
-        await WaitForClientsAsync();
+        await StopServicesAsync();
         await _cluster.CheckConvergedAsync(run);
         run.End();
         await run.RequireAsync("the servers did not apply the same log", HasSameLogsAsync);
@@ -53,8 +55,32 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
             int called = run.Operations.Calls;
             await run.RequireAsync(
                 "a client did not complete its operation",
-                () => Task.FromResult(run.Operations.AreDone || run.Operations.Calls > called),
-                CheckFailedException.EscapeHint);
+                () => Task.FromResult(run.Operations.AreDone || run.Operations.Calls > called));
+        }
+    }
+
+    private async Task RequireAsync(EventualCondition eventual)
+    {
+        await run.WaitUntilAsync(() => Evaluate(static _ => "") is null, Settling.MillisecondsOf(eventual.Limit));
+        CheckFailedException.ThrowIf(Evaluate(eventual.DescribeFailure));
+
+        string? Evaluate(Func<IStateMachine, string> describe)
+        {
+            string? failure = null;
+            _cluster.WithStateMachines(() =>
+                failure = eventual.FindFailing(run.Members.Select(_cluster.StateMachineOf)) is { } one ? describe(one) : null);
+            return failure;
+        }
+    }
+
+    private async Task StopServicesAsync()
+    {
+        Task<string?>[] stops = _cluster.StopServices();
+        await run.RequireAsync(
+            "the services did not stop", () => Task.FromResult(Array.TrueForAll(stops, static stop => stop.IsCompleted)));
+        foreach (Task<string?> stop in stops)
+        {
+            CheckFailedException.ThrowIf(await stop);
         }
     }
 

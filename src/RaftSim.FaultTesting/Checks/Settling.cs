@@ -30,7 +30,7 @@ internal sealed class Settling(ScheduleRun run)
         return _settled!;
     }
 
-    private static int MillisecondsOf(Duration time) => (int)Math.Min(time.ToTimeSpan().TotalMilliseconds, int.MaxValue);
+    public static int MillisecondsOf(Duration time) => (int)Math.Min(time.ToTimeSpan().TotalMilliseconds, int.MaxValue);
 
     private async Task<bool> TrySettleAsync()
     {

@@ -1,6 +1,8 @@
+using System.Collections.Concurrent;
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
+using RaftSim.Simulation;
 using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Testing;
@@ -23,6 +25,8 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
 {
     /// <summary>The resolution of all waits.</summary>
     public const int TickMilliseconds = 20;
+
+    private readonly ConcurrentQueue<RunNote> _notes = [];
 
     public ClusterSetup Setup => setup;
 
@@ -53,7 +57,13 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
     /// <summary>Returns the queries by which states are compared.</summary>
     public Func<byte[][]> SampleQueries { get; set; } = static () => [];
 
+    /// <summary>What each start of a server hosts; <see langword="null"/> for nothing.</summary>
+    public HostedCode? Hosted { get; set; }
+
     public ClusterEvents Events { get; } = new();
+
+    /// <summary>The hash of a simulated run.</summary>
+    public virtual UInt128 TraceHash => 0;
 
     /// <summary>The number of servers that have ever started.</summary>
     public abstract int Count { get; }
@@ -72,11 +82,18 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
     /// <summary>Sends a request through a server, running or not. There is exactly one response.</summary>
     public abstract void Send(int server, ServerRequest request, Action<ServerReply> responded);
 
-    /// <summary>Returns the fencing token of a server's leadership session; <see langword="null"/> if it has none.</summary>
-    public abstract ulong? FencingTokenOf(int server);
+    /// <summary>Returns the process for the code of a client; <see langword="null"/> on real servers.</summary>
+    public virtual SimProcess? StartClientProcess(int number) => null;
 
-    /// <summary>Ends that session, because a job has thrown. If the server still leads, it gets a new one.</summary>
-    public abstract void EndLeadershipSession(int server);
+    /// <summary>Cancels the services of each running server. A task names those that have not returned.</summary>
+    public abstract Task<string?>[] StopServices();
+
+    /// <summary>Records something for the report of a failure. Thread-safe.</summary>
+    public void Note(string text) => _notes.Enqueue(new(AppliedLog?.Count ?? 0, Elapsed, text));
+
+    /// <summary>Returns what has happened up to the last of some entries. Default: all of them, and what has followed.</summary>
+    public RunReport ReportThrough(int? entries) => new(
+        setup, [.. AppliedLog?.Take(entries ?? int.MaxValue) ?? []], [.. _notes.Where(note => !(note.EntriesBefore >= entries))]);
 
     public abstract ServerAddress AddressOf(int server);
 

@@ -29,7 +29,7 @@ internal class RealCluster : ClusterDriver
     private readonly ServerObserver[] _observers;
     private readonly ConcurrentDictionary<string, int> _numbers = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<int, bool> _upgraded = new();
-    private readonly ConcurrentDictionary<int, Tenure> _tenures = new();
+    private readonly ConcurrentDictionary<int, RealServices> _services = new();
     private readonly long _startedAt = TimeProvider.System.GetTimestamp();
     private readonly ConcurrentDictionary<Term, ServerAddress> _leaders = new();
     private readonly ResultComparison _results;
@@ -84,11 +84,15 @@ internal class RealCluster : ClusterDriver
             Servers = Setup.Schedule.Servers,
             DataFolder = _directory.Path,
             StateMachine = name => CreateStateMachine(NumberOf(name)),
-            LeaderJob = Setup.HasLeaderJob ? RunJobAsync : null,
+            LeaderJob = Setup.LeaderJob is null ? null : RunJobAsync,
             Configure = options => Configure(options, _created++),
         });
         _ = _cluster.Subscribe((_, raised) => Events.Record(raised));
         await _cluster.StartAsync();
+        for (int server = 0; server < Count; server++)
+        {
+            StartServices(server);
+        }
     }
 
     public override async Task TickAsync()
@@ -119,10 +123,12 @@ internal class RealCluster : ClusterDriver
         });
     }
 
-    public override ulong? FencingTokenOf(int server) =>
-        _tenures.TryGetValue(server, out Tenure? tenure) && tenure.IsCurrent ? tenure.FencingNumber : null;
-
-    public override void EndLeadershipSession(int server) => _tenures.TryRemove(server, out _);
+    public override Task<string?>[] StopServices()
+    {
+        RealServices[] running = [.. _services.Where(one => IsRunning(one.Key)).Select(static one => one.Value)];
+        Array.ForEach(running, static services => services.Stop());
+        return [.. running.Select(static services => services.Completion)];
+    }
 
     public override ServerAddress AddressOf(int server) => _addresses[server];
 
@@ -156,6 +162,7 @@ internal class RealCluster : ClusterDriver
 
     public override async Task CrashAsync(int server)
     {
+        Note($"s{server} crashes");
         LocalServer node = Nodes.Servers[server];
         string subdirectory = node.Options.Engine is null ? "" : EngineMarker.ServerDirectory;
         await _disks[server].LosePowerAsync(Path.Combine(node.Options.DataFolder!, subdirectory), node.KillAsync());
@@ -185,16 +192,22 @@ internal class RealCluster : ClusterDriver
         await CrashAsync(server);
     }
 
-    public override Task StartAsync(int server)
+    public override async Task StartAsync(int server)
     {
         // A restart clears the server's failure.
         ThrowIfServerFailed();
-        return _disks[server].StartServerAsync(() => Nodes.Servers[server].StartAsync());
+        await _disks[server].StartServerAsync(() => Nodes.Servers[server].StartAsync());
+        Note($"s{server} starts");
+        StartServices(server);
     }
 
     public override bool InstallUpgrade(int server) => _upgraded.TryAdd(server, true);
 
-    public override Task AddServerAsync() => Nodes.AddServerAsync();
+    public override async Task AddServerAsync()
+    {
+        await Nodes.AddServerAsync();
+        StartServices(Count - 1);
+    }
 
     public override Task PauseAsync(int server) => UnlessStoppedAsync(server, static node => node.PauseAsync());
 
@@ -323,19 +336,21 @@ internal class RealCluster : ClusterDriver
         ? _observers[server].Start(Setup.CreateUpgraded!(), isUpgraded: true)
         : _observers[server].Start(Setup.CreateStateMachine(), isUpgraded: false);
 
+    private void StartServices(int server)
+    {
+        if (Hosted is not null)
+        {
+            _services[server] = new(this, Hosted, server, Nodes.Servers[server].Host!, StateMachineOf(server));
+        }
+    }
+
     private async Task RunJobAsync(Tenure tenure, CancellationToken cancellation)
     {
         int server = NumberOf(tenure.Server);
-        _tenures[server] = tenure;
         using PeriodicTimer timer = new(_jobInterval, TimeProvider.System);
         while (await timer.WaitForNextTickAsync(cancellation))
         {
-            if (!_tenures.ContainsKey(server))
-            {
-                throw new OperationCanceledException("a job of the test has thrown");
-            }
-
-            if (Setup.JobCommandFor(tenure.FencingNumber) is { Length: > 0 } command)
+            if (Setup.LeaderJob!(tenure.FencingNumber) is { Length: > 0 } command)
             {
                 SendForJob(server, command);
             }

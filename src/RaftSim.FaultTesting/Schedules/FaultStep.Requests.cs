@@ -64,10 +64,10 @@ public sealed partial class FaultStep
     public static FaultStep Query(string query) => Query(Encoding.UTF8.GetBytes(query));
 
     /// <summary>
-    /// From now on, delays the commands of each <c>WithLeaderJob</c>, and loses the response to every seventh. 0 ends that.
+    /// From now on, delays the commands of your services and leader jobs, and loses the response to every seventh. 0 ends that.
     /// </summary>
-    public static FaultStep DelayJob(int milliseconds) => new(
-        FaultStepKind.DelayJob, Do(run => run.Jobs.ForEach(job => job.DelayMilliseconds = milliseconds)), Print(milliseconds));
+    public static FaultStep DelayJob(int milliseconds) =>
+        new(FaultStepKind.DelayJob, Do(run => run.Hosted.DelayMilliseconds = milliseconds), Print(milliseconds));
 
     /// <summary>Returns this command or query, sent through a given server.</summary>
     public FaultStep Via(int server)

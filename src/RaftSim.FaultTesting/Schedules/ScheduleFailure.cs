@@ -21,6 +21,12 @@ internal sealed record ScheduleFailure(FaultTarget Target, FaultSchedule Schedul
     /// <summary>A line for the message if a limit has ended the shrinking; otherwise empty.</summary>
     public string ShrinkingNote { get; init; } = "";
 
+    /// <summary>What has led to the failure, beyond the schedule.</summary>
+    public RunReport? Report { get; init; }
+
+    /// <summary>Whether the user's code has hung, so that each further run would take many seconds.</summary>
+    public bool IsHang => Cause is SimulationFailedException { Result.Violation.Checker: UserCodeWatch.CodeReturns };
+
     /// <summary>The schedule without the steps that never ran.</summary>
     public FaultSchedule Reached => new(Schedule.Servers, Schedule.Seed, Schedule.Steps.Take(Steps ?? int.MaxValue));
 
@@ -43,7 +49,7 @@ internal sealed record ScheduleFailure(FaultTarget Target, FaultSchedule Schedul
         string replay = IsExact
             ? $"This replays it exactly, within one release of RaftSim{target}"
             : "Timing differs on real nodes, so this may not fail every time";
-        return new(
-            Schedule, $"On {Target}, {when}: {cause.Message}\n{ShrinkingNote}{replay}:\nawait test.RunAsync({Schedule});", cause);
+        string details = $"{(IsHang ? null : Report)}{ShrinkingNote}{replay}";
+        return new(Schedule, $"On {Target}, {when}: {cause.Message}\n{details}:\nawait test.RunAsync({Schedule});", cause);
     }
 }

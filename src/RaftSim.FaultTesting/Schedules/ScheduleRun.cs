@@ -31,7 +31,8 @@ internal sealed class ScheduleRun
         Clients = new(cluster, History);
         Operations = new(this);
         Readmissions = new(cluster);
-        Jobs = [.. cluster.Setup.Jobs.Select(job => new LeaderJobHost(this, job))];
+        Hosted = new(this);
+        cluster.Hosted = cluster.Setup.HasHostedCode ? Hosted : null;
         cluster.SampleQueries = History.Queries;
         cluster.SendForJob = (server, command) =>
         {
@@ -52,10 +53,7 @@ internal sealed class ScheduleRun
 
     public Readmissions Readmissions { get; }
 
-    public List<LeaderJobHost> Jobs { get; }
-
-    /// <summary>Called by <see cref="End"/>, perhaps repeatedly.</summary>
-    public Action? Ended { get; set; }
+    public HostedCode Hosted { get; }
 
     /// <summary>Whether a check of the user has looked at the requests, and thus at their refusals.</summary>
     public bool WereRequestsInspected { get; set; }
@@ -107,7 +105,6 @@ internal sealed class ScheduleRun
     {
         _hasEnded = true;
         Clients.Stop();
-        Ended?.Invoke();
     }
 
     /// <summary>Resolves a step's server number against the current cluster.</summary>
@@ -118,7 +115,6 @@ internal sealed class ScheduleRun
     /// <summary>Advances time by one tick. Throws if a check has failed.</summary>
     public async Task TickAsync()
     {
-        Jobs.ForEach(static job => job.Poll());
         Readmissions.Poll();
         await Cluster.TickAsync();
         _now += ClusterDriver.TickMilliseconds;
@@ -244,7 +240,13 @@ internal sealed class ScheduleRun
     public Task PauseAsync(int server, int milliseconds)
     {
         bool isNewPause = Cluster.IsRunning(server) && _pausedUntil.TryAdd(server, _now + milliseconds);
-        return isNewPause ? Cluster.PauseAsync(server) : Task.CompletedTask;
+        if (!isNewPause)
+        {
+            return Task.CompletedTask;
+        }
+
+        Cluster.Note($"s{server} pauses for {milliseconds} ms");
+        return Cluster.PauseAsync(server);
     }
 
     public bool IsPaused(int server) => _pausedUntil.ContainsKey(server);

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -42,6 +43,18 @@ internal sealed class TypedCodec<TCommand, TCommandResult, TQuery, TQueryResult>
     /// <summary>Returns whether an operation has one of the types.</summary>
     public bool CanRead(ClientRequest operation) => Try(() => ReadRequest(operation.Payload, operation.IsQuery)) is not null;
 
+    /// <summary>Reads the result of a request. That of an <see cref="IQuery"/> has the type that it declares.</summary>
+    public TResult ReadResult<TRequest, TResult>(TRequest request, ReadOnlyMemory<byte> result) =>
+        request is IQuery ? serializer.ReadResultOf<TRequest, TResult>(request, result) : serializer.Read<TResult>(result);
+
+    /// <summary>Writes what <see cref="ReadResult"/> reads.</summary>
+    public byte[] ResultToBytes<TRequest, TResult>(TRequest request, TResult result)
+    {
+        ArrayBufferWriter<byte> bytes = new();
+        serializer.WriteResultOf(request, result, bytes);
+        return bytes.WrittenSpan.ToArray();
+    }
+
     // Client code returns a result that was deserialized, and equal dictionaries may differ in their order.
     public override bool HasResult(ClientRequest operation, ReadOnlyMemory<byte> result) =>
         operation.Outcome == RequestOutcome.Succeeded && (base.HasResult(operation, result) || HasEqualValue(operation, result));
@@ -66,13 +79,14 @@ internal sealed class TypedCodec<TCommand, TCommandResult, TQuery, TQueryResult>
         }
     }
 
-    private bool HasEqualValue(ClientRequest operation, ReadOnlyMemory<byte> result) =>
-        operation.IsQuery ? AreEqual<TQueryResult>(operation.Result, result) : AreEqual<TCommandResult>(operation.Result, result);
+    private bool HasEqualValue(ClientRequest operation, ReadOnlyMemory<byte> result) => operation.IsQuery
+        ? AreEqual<TQueryResult>(Try(() => ReadRequest(operation.Payload, isQuery: true)), operation.Result, result)
+        : AreEqual<TCommandResult>(request: null, operation.Result, result);
 
-    private bool AreEqual<T>(ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other)
+    private bool AreEqual<T>(object? request, ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other)
     {
-        byte[] first = serializer.ToBytesKeepingNulls(serializer.Read<T>(one));
-        byte[] second = serializer.ToBytesKeepingNulls(serializer.Read<T>(other));
+        byte[] first = ResultToBytes(request, ReadResult<object?, T>(request, one));
+        byte[] second = ResultToBytes(request, ReadResult<object?, T>(request, other));
         return serializer is JsonRaftSerializer
             ? JsonElement.DeepEquals(JsonElement.Parse(first), JsonElement.Parse(second))
             : first.AsSpan().SequenceEqual(second);

@@ -14,8 +14,9 @@ internal sealed class TypedTestSetup
 
     public List<Gen<byte[]>> Queries { get; } = [];
 
-    /// <summary>Each describes how a state machine violates it, or returns <see langword="null"/>.</summary>
-    public List<Func<IStateMachine, string?>> Invariants { get; } = [];
+    public List<StateCondition> Invariants { get; } = [];
+
+    public List<EventualCondition> Eventually { get; } = [];
 
     public List<Action<IStateMachine, IReadOnlyList<AppliedResult>>> FinalChecks { get; } = [];
 
@@ -39,24 +40,28 @@ internal sealed class TypedTestSetup
         }
 
         MachineReplica replica = new(setup.CreateNewest());
-        RequireInvariants(replica.Machine, static () => "in the initial state");
-        foreach (AppliedResult applied in log)
+        RequireInvariants(replica.Machine, entries: 0, static () => "in the initial state");
+        foreach ((int position, AppliedResult applied) in log.Index())
         {
             replica.Apply(applied.Entry);
-            RequireInvariants(replica.Machine, () =>
+            RequireInvariants(replica.Machine, position + 1, () =>
                 $"after {(applied.IsCommand ? Codec.FormatRequest(applied.Entry.Payload, isQuery: false) : "Wake")}");
         }
 
         FinalChecks.ForEach(check => check(replica.Machine, log));
     }
 
-    private void RequireInvariants(IStateMachine machine, Func<string> when)
+    private void RequireInvariants(IStateMachine machine, int entries, Func<string> when)
     {
-        foreach (Func<IStateMachine, string?> invariant in Invariants)
+        foreach (StateCondition invariant in Invariants)
         {
-            if (invariant(machine) is { } violation)
+            if (!invariant.Holds(machine))
             {
-                throw new CheckFailedException($"{when()}, {violation}");
+                throw new CheckFailedException(
+                    $"{when()}, the invariant {invariant.Name} is false for {invariant.DescribeState(machine)}")
+                {
+                    Entries = entries,
+                };
             }
         }
     }

@@ -1,3 +1,5 @@
+using RaftSim.Simulation;
+
 namespace RaftSim.Testing;
 
 /// <summary>Runs the user's client code for one client.</summary>
@@ -5,7 +7,7 @@ internal sealed class ClientCodeHost
 {
     private readonly ScheduleRun _run;
     private readonly ClientCode _code;
-    private readonly UserCodeRunner _runner;
+    private readonly SimProcess? _process;
     private readonly UserCodeConnection _connection;
     private readonly FaultClient _client;
     private readonly AsyncLocal<Operation> _origin = new();
@@ -15,9 +17,9 @@ internal sealed class ClientCodeHost
     {
         _run = run;
         _code = code;
-        _runner = UserCodeRunner.For(run);
-        _connection = new(run, _runner, _ => OperationOfCaller()) { FailsOver = true };
-        _client = new(number, _connection, _runner.Time);
+        _process = run.Cluster.StartClientProcess(number);
+        _connection = new(run, _process, (_, _) => OperationOfCaller()) { FailsOver = true };
+        _client = new(number, _connection);
     }
 
     /// <summary>Calls the code for one operation, beginning at a server.</summary>
@@ -25,7 +27,14 @@ internal sealed class ClientCodeHost
     {
         _operation = operation;
         _connection.Server = server;
-        _ = _runner.Start(() => $"the client code for {Format(operation.Call)}", () => RunAsync(operation, done));
+        if (_process is null)
+        {
+            _ = Task.Run(() => RunAsync(operation, done));
+        }
+        else
+        {
+            _process.Post(() => _ = RunAsync(operation, done));
+        }
     }
 
     // A call that has given up may leave a retry loop behind, which continues during the next call.
@@ -52,7 +61,7 @@ internal sealed class ClientCodeHost
             _run.Operations.Fail($"the client code threw for {Format(operation.Call)}: {failure}");
         }
 
-        if (_runner.CheckThread())
+        if (_process?.RequireRunning() != false)
         {
             _run.Cluster.After(0, done);
         }

@@ -67,7 +67,7 @@ public static class OperatorExtensions
     public static Task<AutopilotState> WaitForHealthAsync(
         this IOperator server, Func<AutopilotState, bool> condition, Duration? limit = null,
         CancellationToken cancellationToken = default, [CallerArgumentExpression(nameof(condition))] string conditionText = "") =>
-        WaitAsync(server, new(condition, conditionText, limit), TimeProvider.System, cancellationToken);
+        WaitAsync(server, new(condition, conditionText, limit), IOperatorWithTime.Of(server), cancellationToken);
 
     /// <summary>Returns the peers: the latest Raft configuration.</summary>
     /// <inheritdoc cref="GetAutopilotAsync"/>
@@ -226,5 +226,6 @@ public static class OperatorExtensions
 
     private static async Task<T> SendAsync<T>(IOperator server, ServerRequest request, CancellationToken cancellationToken)
         where T : ServerReply =>
-        RaftClient.Expect<T>(await RetryAsync(server, request, TimeProvider.System, cancellationToken).ConfigureAwait(false));
+        RaftClient.Expect<T>(
+            await RetryAsync(server, request, IOperatorWithTime.Of(server), cancellationToken).ConfigureAwait(false));
 }

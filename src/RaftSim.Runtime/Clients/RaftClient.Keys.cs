@@ -6,9 +6,6 @@ namespace RaftSim.Runtime;
 // Commands with an idempotency key.
 public sealed partial class RaftClient
 {
-    /// <summary>The clock for the retries of commands with a key. A fault test replaces it.</summary>
-    internal TimeProvider Time { get; init; } = TimeProvider.System;
-
     /// <summary>
     /// Applies a command only once while its key lasts, and returns its result. A repeat with the same key, through any server or
     /// process, gets the first result. After an unknown outcome, this method retries for up to a minute.
@@ -63,14 +60,13 @@ public sealed partial class RaftClient
 
     private async Task<ServerReply> SendWithRetriesAsync(ProposeRequest request, CancellationToken cancellationToken)
     {
-        MonotonicClock clock = new(Time);
+        TimeProvider time = IOperatorWithTime.Of(_server);
+        MonotonicClock clock = new(time);
         KeyedCall call = new(clock.Now, KeyedCall.RetryTimeout);
         ServerReply? final = call.HandleReply(await SendAsync(request, cancellationToken).ConfigureAwait(false));
         while (final is null)
         {
-            // A cancelled Task.Delay would continue on the thread pool, outside a fault test's simulation.
-            await Task.Delay(call.Backoff.ToTimeSpan(), Time, CancellationToken.None).WaitAsync(cancellationToken)
-                .ConfigureAwait(false);
+            await Task.Delay(call.Backoff.ToTimeSpan(), time, cancellationToken).ConfigureAwait(false);
             if (Stopping.IsCancellationRequested || !call.MayRetry(clock.Now))
             {
                 return call.OutcomeUnknown;

@@ -91,16 +91,7 @@ public static class RaftServerExtensions
             ServiceWarnings = IgnoredServices.Of(provider, provider.GetRequiredService<IOptions<RaftServerOptions>>().Value),
         });
         services.AddSingleton<IOperator>(provider => provider.GetRequiredService<ServerHost>());
-        services.TryAddSingleton(provider => new RaftClient(provider.GetRequiredService<IOperator>())
-        {
-            Stopping = provider.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default,
-        });
-        services.TryAddSingleton(static provider =>
-        {
-            ClientSessionOptions session = provider.GetRequiredService<IOptions<ClientSessionOptions>>().Value;
-            TimeProvider time = provider.GetService<TimeProvider>() ?? session.Time;
-            return ClientSession.AutoReopening(provider.GetRequiredService<IOperator>(), session with { Time = time });
-        });
+        AddClients(services);
         services.AddHostedService<RaftServerService>();
         StartChecks.AddTo(services);
         return services;
@@ -171,5 +162,20 @@ public static class RaftServerExtensions
             options.NameOfAcceptReplay = section.GetSection(nameof(options.AcceptReplay)).Path;
             options.NameInSource = key => section[key] is null ? key : section.GetSection(key).Path;
         }
+    }
+
+    /// <summary>Adds the clients of the registered <see cref="IOperator"/>.</summary>
+    internal static void AddClients(IServiceCollection services)
+    {
+        services.TryAddSingleton(provider => new RaftClient(provider.GetRequiredService<IOperator>())
+        {
+            Stopping = provider.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default,
+        });
+        services.TryAddSingleton(static provider =>
+        {
+            ClientSessionOptions session = provider.GetRequiredService<IOptions<ClientSessionOptions>>().Value;
+            TimeProvider time = provider.GetService<TimeProvider>() ?? session.Time;
+            return ClientSession.AutoReopening(provider.GetRequiredService<IOperator>(), session with { Time = time });
+        });
     }
 }

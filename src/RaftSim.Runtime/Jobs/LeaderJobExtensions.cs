@@ -45,11 +45,9 @@ public static class LeaderJobExtensions
         return Add(services, _ => job);
     }
 
-    private static IServiceCollection Add(
+    internal static IServiceCollection Add(
         IServiceCollection services, Func<IServiceProvider, Func<Tenure, CancellationToken, Task>> job) =>
-        services.AddSingleton<IHostedService>(provider => new LeaderJobService(
-            provider.GetService<ServerHost>() ?? throw new InvalidOperationException("AddLeaderJob needs AddRaftServer"),
-            job(provider)));
+        services.AddSingleton<IHostedService>(provider => new LeaderJobService(provider, job(provider)));
 
     private sealed record JobRegistration(Type Job);
 }

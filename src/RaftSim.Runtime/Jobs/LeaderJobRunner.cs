@@ -1,24 +1,22 @@
 using Microsoft.Extensions.Logging;
-using RaftSim.Server;
 
 namespace RaftSim.Runtime;
 
 /// <summary>
 /// Runs a job in successive leadership sessions. It requests the next session only after the previous run has returned.
 /// </summary>
-/// <param name="server">The server.</param>
-/// <param name="inbox">Its inbox.</param>
-/// <param name="clock">Its clock.</param>
-/// <param name="time">The source of that clock.</param>
+/// <param name="source">The server.</param>
 /// <param name="logger">Logs the start, end and failure of each run.</param>
-internal sealed partial class LeaderJobRunner(
-    IOperator server, Inbox inbox, MonotonicClock clock, TimeProvider time, ILogger logger)
+internal sealed partial class LeaderJobRunner(LeadershipSource source, ILogger logger)
 {
     private static readonly TimeSpan _backoffMin = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _backoffMax = TimeSpan.FromSeconds(30);
 
     // How long a run may outlast its session before a warning is logged.
     private static readonly TimeSpan _gracePeriod = TimeSpan.FromSeconds(10);
+
+    private readonly IOperator _server = source.Server;
+    private readonly TimeProvider _time = source.Time;
 
     /// <summary>Runs the job until the token is cancelled and the last run has returned.</summary>
     public async Task RunAsync(Func<Tenure, CancellationToken, Task> job, CancellationToken stopping)
@@ -33,7 +31,7 @@ internal sealed partial class LeaderJobRunner(
                     backoff = _backoffMin;
                 }
 
-                await Task.Delay(backoff, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(backoff, _time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 backoff = backoff * 2 < _backoffMax ? backoff * 2 : _backoffMax;
             }
             else
@@ -46,41 +44,41 @@ internal sealed partial class LeaderJobRunner(
     // Returns how long the run took if it has failed.
     private async Task<TimeSpan?> RunOnceAsync(Func<Tenure, CancellationToken, Task> job, CancellationToken stopping)
     {
-        LeadershipSessionHolder holder = new(clock, time, e => Failed(logger, server.Name, e));
+        LeadershipSessionHolder holder = new(source.Clock, _time, e => Failed(logger, _server.Name, e));
         await using var disposal = holder.ConfigureAwait(false);
         await using var stop = stopping.Register(holder.End).ConfigureAwait(false);
-        Task ended = Task.Delay(Timeout.InfiniteTimeSpan, time, holder.Token);
+        Task ended = Task.Delay(Timeout.InfiniteTimeSpan, _time, holder.Token);
 
-        // If the inbox is closed, the server has stopped, and the stopping token is about to be cancelled.
-        inbox.TryPost(ServerInput.LeadershipSessionRequested(holder));
+        // If the server has stopped, the stopping token is about to be cancelled.
+        source.RequestSession(holder);
         await Task.WhenAny(holder.Started, ended).ConfigureAwait(false);
         if (!holder.Revalidate())
         {
             return null;
         }
 
-        RaftClient client = new(server) { Stopping = stopping };
-        Tenure session = new(client, server.Name, await holder.Started.ConfigureAwait(false), holder.Revalidate);
-        Began(logger, server.Name, session.FencingNumber);
-        long beganAt = time.GetTimestamp();
+        RaftClient client = new(_server) { Stopping = stopping };
+        Tenure session = new(client, _server.Name, await holder.Started.ConfigureAwait(false), holder.Revalidate);
+        Began(logger, _server.Name, session.FencingNumber);
+        long beganAt = _time.GetTimestamp();
         Task<bool> run = Task.Run(() => TryRunAsync(job, session, holder.Token), CancellationToken.None);
         if (await Task.WhenAny(run, ended).ConfigureAwait(false) == ended)
         {
-            await ((Task)run).WaitAsync(_gracePeriod, time, CancellationToken.None)
+            await ((Task)run).WaitAsync(_gracePeriod, _time, CancellationToken.None)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!run.IsCompleted)
             {
-                Lingers(logger, server.Name, session.FencingNumber, _gracePeriod.TotalSeconds);
+                Lingers(logger, _server.Name, session.FencingNumber, _gracePeriod.TotalSeconds);
             }
         }
 
         if (!await run.ConfigureAwait(false))
         {
-            return time.GetElapsedTime(beganAt);
+            return _time.GetElapsedTime(beganAt);
         }
 
         await ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Ended(logger, server.Name, session.FencingNumber);
+        Ended(logger, _server.Name, session.FencingNumber);
         return null;
     }
 
@@ -99,7 +97,7 @@ internal sealed partial class LeaderJobRunner(
         }
         catch (Exception e)
         {
-            Failed(logger, server.Name, e);
+            Failed(logger, _server.Name, e);
             return false;
         }
     }

@@ -14,7 +14,7 @@ internal sealed class LeadershipSessionHolder : ILeadershipSessionHolder, IAsync
     private readonly Lock _gate = new();
     private readonly TaskCompletionSource<ulong> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _ended = new();
-    private readonly MonotonicClock _clock;
+    private readonly Func<MonoTime> _clock;
     private readonly ITimer _timer;
     private readonly Action<Exception> _callbackFailed;
     private MonoTime _expiresAt;
@@ -24,7 +24,7 @@ internal sealed class LeadershipSessionHolder : ILeadershipSessionHolder, IAsync
     /// <param name="clock">The server's clock.</param>
     /// <param name="time">The source of that clock.</param>
     /// <param name="callbackFailed">Receives exceptions thrown by cancellation callbacks.</param>
-    public LeadershipSessionHolder(MonotonicClock clock, TimeProvider time, Action<Exception> callbackFailed)
+    public LeadershipSessionHolder(Func<MonoTime> clock, TimeProvider time, Action<Exception> callbackFailed)
     {
         _clock = clock;
         _callbackFailed = callbackFailed;
@@ -46,7 +46,7 @@ internal sealed class LeadershipSessionHolder : ILeadershipSessionHolder, IAsync
     {
         lock (_gate)
         {
-            if (_clock.Now >= _expiresAt)
+            if (_clock() >= _expiresAt)
             {
                 End();
             }
@@ -70,7 +70,7 @@ internal sealed class LeadershipSessionHolder : ILeadershipSessionHolder, IAsync
             if (IsActive)
             {
                 _expiresAt = expiresAt;
-                Duration remaining = new(Math.Clamp((expiresAt - _clock.Now).Nanos, 0, _timerMax.Nanos));
+                Duration remaining = new(Math.Clamp((expiresAt - _clock()).Nanos, 0, _timerMax.Nanos));
                 _timer.Change(remaining.ToTimeSpan(), Timeout.InfiniteTimeSpan);
             }
         }

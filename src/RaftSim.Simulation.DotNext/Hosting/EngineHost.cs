@@ -28,7 +28,7 @@ internal sealed class EngineHost : IEngineHost
         _world = world;
         _server = server;
         _iterate = Iterate;
-        Process = new(world, server);
+        Process = SimProcess.OfEngine(world, server);
         Sockets = new(world, server, Process);
         _engine = engine.Open(new()
         {

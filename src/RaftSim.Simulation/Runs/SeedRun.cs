@@ -138,6 +138,7 @@ internal sealed class SeedRun
             Begin(duration);
             RunWithFaults();
             Settle();
+            _world.Calls.RefusesServices = true;
             _isRecoverable = Injector!.IsRecoverable();
             bool recovers = Skipped.CanCheck("recovery", _isRecoverable ? null : LostDisks) && !_world.HasDivergence;
             if (recovers)
@@ -343,7 +344,10 @@ internal sealed class SeedRun
             LeaderJobCheck.Require(_world, jobs);
         }
 
+        _world.Calls.RefusesServices = false;
         Driver.Finish();
+        _world.Options.AfterRecovery?.Invoke(_facade);
+        _world.Calls.RefusesServices = true;
         if (!_world.HasUserMachine && _liveness.HasAllServers)
         {
             new OperatorRequestCheck(_world).Require();

@@ -17,6 +17,9 @@ internal sealed class SimEventLoop(World world)
     private int _eventsAtInstant;
     private long _events;
     private int _depth;
+    private volatile ViolationException? _failure;
+
+    public UserCodeWatch UserCode { get; } = new(world);
 
     /// <summary>Whether the caller is within an event, or within the condition of <see cref="RunUntil"/>.</summary>
     public bool IsRunning => _depth > 0;
@@ -48,19 +51,31 @@ internal sealed class SimEventLoop(World world)
         try
         {
             bool holds = condition();
-            RunChecked(() =>
+            RunChecked(() => UserCode.Run(() =>
             {
                 while (!holds && TryAdvance(until, out SimEvent next))
                 {
                     Dispatch(next);
+                    ThrowIfFailing();
                     holds = condition();
                 }
-            });
+            }));
             return holds;
         }
         finally
         {
             _depth--;
+        }
+    }
+
+    /// <summary>Fails the world when the running event has ended. Any thread may call this. Returns the first failure.</summary>
+    public ViolationException FailSoon(ViolationException failure) => _failure ??= failure;
+
+    public void ThrowIfFailing()
+    {
+        if (_failure is { } failure)
+        {
+            throw failure;
         }
     }
 
@@ -299,6 +314,7 @@ internal sealed class SimEventLoop(World world)
 
     private IReadOnlyList<ServerInput> ExecuteApply(SimServer server, int slot)
     {
+        using UserCodeWatch.Call call = UserCode.Enter(server);
         try
         {
             if (slot != 0)
@@ -330,6 +346,7 @@ internal sealed class SimEventLoop(World world)
 
         Record(next, (ulong)server.InboxCount);
         server.Engine?.Process.Resume();
+        server.Services?.Process.Resume();
         if (server.IsUp && server.Incarnation == next.Incarnation)
         {
             Step(server, server.Inbox);

@@ -91,6 +91,9 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     /// <summary>The engine of the latest incarnation, up or down; <see langword="null"/> for the built-in one.</summary>
     public IEngineHost? Engine { get; set; }
 
+    /// <summary>The user's services of its latest incarnation; <see langword="null"/> if it has none.</summary>
+    public SimServices? Services { get; set; }
+
     public SimClock Clock
     {
         get;

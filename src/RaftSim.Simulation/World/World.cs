@@ -41,6 +41,9 @@ internal sealed class World : IReadOnlyWorld
         Commands = new(this);
         Network = NewNetwork([.. Addresses.Peers.Select(static peer => peer.Address)]);
         Jobs = options.LeaderJob is { } command ? new SimJobs(this, command) : null;
+        Scope = options.Scope ?? (options.Services is null ? null : new(seed));
+        Scope?.World = this;
+        Scope?.Enter();
     }
 
     /// <inheritdoc cref="SimWorld.Seed"/>
@@ -188,6 +191,9 @@ internal sealed class World : IReadOnlyWorld
     /// <summary>The jobs of all servers; <see langword="null"/> without <see cref="SimOptions.LeaderJob"/>.</summary>
     public SimJobs? Jobs { get; }
 
+    /// <summary>The fixtures of the run; <see langword="null"/> if it can have none.</summary>
+    public RunScope? Scope { get; }
+
     /// <summary>Creates all servers, and starts those that do not join later.</summary>
     public void Start() => Membership.CreateServers();
 
@@ -280,6 +286,14 @@ internal sealed class World : IReadOnlyWorld
 
     public void Log(SimServer server, string action, string? summary = null) =>
         Log(WorldEvent.OfServer(server.Number, action, summary));
+
+    /// <summary>Publishes a line of the log of a server's services.</summary>
+    public void LogForServices(SimServer server, string line)
+    {
+        Tracer.Log(server, $"logs: {line}");
+        History.AddStep($"s{server.Number} logs: {line}");
+        Listeners.ServiceLogged?.Invoke(server.Number, line);
+    }
 
     private static InvalidOperationException IsDown(int server) => new($"server {server} is down");
 

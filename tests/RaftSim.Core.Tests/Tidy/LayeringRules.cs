@@ -21,7 +21,7 @@ internal static partial class LayeringRules
     {
         ["RaftSim.Core"] = [],
         ["RaftSim.Runtime"] = ["RaftSim.Core"],
-        ["RaftSim.Simulation"] = ["RaftSim.Core"],
+        ["RaftSim.Simulation"] = ["RaftSim.Core", "RaftSim.Runtime"],
         ["RaftSim.Http"] = ["RaftSim.Core", "RaftSim.Runtime"],
         ["RaftSim.DotNext"] = ["RaftSim.Core", "RaftSim.Runtime"],
         ["RaftSim.Simulation.DotNext"] = ["RaftSim.DotNext", "RaftSim.Simulation"],

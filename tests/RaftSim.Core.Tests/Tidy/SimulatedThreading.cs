@@ -2,13 +2,14 @@ namespace RaftSim.Core.Tests.Tidy;
 
 /// <summary>
 /// The simulator's only exemption from the ban on threads, tasks, clocks, <see cref="Random"/> and mutable statics: the code that
-/// stands in for them. .editorconfig names the same directories.
+/// stands in for them, and the host of the user's services. .editorconfig names the same directories.
 /// </summary>
 internal static class SimulatedThreading
 {
     /// <summary>The files of the exempt directories.</summary>
-    public static IReadOnlyList<string> Files { get; } =
-        SourceTree.Files("src/RaftSim.Simulation/Hardware/Threading", "src/RaftSim.Simulation/World/Threading");
+    public static IReadOnlyList<string> Files { get; } = SourceTree.Files(
+        "src/RaftSim.Simulation/Hardware/Threading", "src/RaftSim.Simulation/World/Threading",
+        "src/RaftSim.Simulation/World/Hosting");
 
     private static readonly string[] _types = [.. Files.Select(SourceTree.Lines).SelectMany(TypeNames.DeclaredIn)];
 

@@ -153,35 +153,15 @@ public sealed class FaultClientTests
         ];
     }
 
-    [Theory]
-    [InlineData("a real timer", "escaped the simulation")]
-    [InlineData("a real timer beside a request", "escaped the simulation")]
-    [InlineData("the thread pool", "escaped the simulation")]
-    [InlineData("a blocking wait", "blocks its thread")]
-    [InlineData("an exception", "the client code threw for \"add\": System.InvalidOperationException")]
-    public async Task Client_code_that_escapes_or_throws_fails_the_test(string how, string message)
+    [Fact]
+    public async Task Client_code_that_throws_fails_the_test()
     {
-        FaultTest<Counter> test = new(() => new())
-        {
-            Client = async (client, operation) =>
-            {
-                Task<ReadOnlyMemory<byte>> SendAsync() => client.Raft.ApplyAsync(Bytes(operation));
-                await (how switch
-                {
-                    "a real timer" => TimerAsync(TimeSpan.FromHours(1), TimeProvider.System),
-                    "a real timer beside a request" =>
-                        Task.WhenAll(SendAsync(), TimerAsync(TimeSpan.FromHours(1), TimeProvider.System)),
-                    "the thread pool" => Task.Run(SendAsync),
-                    "a blocking wait" => Task.FromResult(SendAsync().GetAwaiter().GetResult()),
-                    _ => throw new InvalidOperationException(),
-                });
-                return "";
-            },
-        };
+        FaultTest<Counter> test = new(() => new()) { Client = static (_, _) => throw new InvalidOperationException() };
 
         FaultTestException failure = await Assert.ThrowsAsync<FaultTestException>(() => test.RunAsync(new(3, 1, [_add])));
 
-        Assert.Contains(message, failure.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "the client code threw for \"add\": System.InvalidOperationException", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]

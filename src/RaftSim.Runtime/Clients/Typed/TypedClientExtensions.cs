@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using RaftSim.Server;
@@ -90,6 +91,30 @@ public static class TypedClientExtensions
         public Task<(TQueryResult Result, LogIndex Index)> QueryWithIndexAsync(
             TQuery query, bool stale = false, CancellationToken cancellationToken = default) =>
             client.Untyped.QueryWithIndexAsync<TQuery, TQueryResult>(query, client.Serializer, stale, cancellationToken);
+    }
+
+    extension<TState, TCommand, TCommandResult, TQuery>(
+        IRaftClient<TypedStateMachine<TState, TCommand, TCommandResult, TQuery>> client)
+    {
+        /// <inheritdoc cref="RaftClient.QueryAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
+        /// <typeparam name="TResult">The result that the query declares.</typeparam>
+        [OverloadResolutionPriority(1)]
+        public Task<TResult> QueryAsync<TResult>(IQuery<TState, TResult> query, CancellationToken cancellationToken = default) =>
+            client.Untyped.QueryAsync<TQuery, TResult>((TQuery)query, client.Serializer, cancellationToken);
+
+        /// <inheritdoc cref="RaftClient.QueryStaleAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
+        /// <typeparam name="TResult">The result that the query declares.</typeparam>
+        [OverloadResolutionPriority(1)]
+        public Task<TResult> QueryStaleAsync<TResult>(
+            IQuery<TState, TResult> query, CancellationToken cancellationToken = default) =>
+            client.Untyped.QueryStaleAsync<TQuery, TResult>((TQuery)query, client.Serializer, cancellationToken);
+
+        /// <inheritdoc cref="RaftClient.QueryWithIndexAsync(ReadOnlyMemory{byte}, bool, CancellationToken)"/>
+        /// <typeparam name="TResult">The result that the query declares.</typeparam>
+        [OverloadResolutionPriority(1)]
+        public Task<(TResult Result, LogIndex Index)> QueryWithIndexAsync<TResult>(
+            IQuery<TState, TResult> query, bool stale = false, CancellationToken cancellationToken = default) =>
+            client.Untyped.QueryWithIndexAsync<TQuery, TResult>((TQuery)query, client.Serializer, stale, cancellationToken);
     }
 
     extension<TState, TCommand, TCommandResult, TQuery, TQueryResult>(

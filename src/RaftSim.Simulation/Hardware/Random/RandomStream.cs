@@ -20,6 +20,8 @@ internal enum RandomStream : byte
     ConnectionRefusal = 15,
     Nomad = 16,
     Process = 17,
+    ServiceProcess = 18,
+    ClientProcess = 19,
     Host = 30,
     RequestBurst = 31,
     MachineUpgrade = 50,

@@ -4,6 +4,7 @@ using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
 
 namespace RaftSim.Simulation;
 
@@ -22,8 +23,39 @@ internal static class RuntimeInternals
     private const string InCoreLibrary = ", System.Private.CoreLib";
     private const string LocalsType = "System.Threading.ThreadPoolWorkQueueThreadLocals" + InCoreLibrary;
     private const string LocalQueueType = "System.Threading.ThreadPoolWorkQueue+WorkStealingQueue";
+    private const string FileIoType = "Microsoft.Win32.SafeHandles.SafeFileHandle+ThreadPoolValueTaskSource" + InCoreLibrary;
+
+    // With more processors than this, each thread that has a local queue also has a global one.
+    private const int ProcessorsOfOneGlobalQueue = 32;
 
     private static readonly Lazy<string?> _problem = new(static () => FindProblem(SelfTest));
+
+    /// <summary>Whether a <see cref="WorkQueue"/> also gets what channels and <see cref="Task.Yield"/> queue.</summary>
+    public static bool CapturesGlobalQueue { get; private set; }
+
+    /// <summary>
+    /// Makes the thread pool choose the layout of a large machine, if it has not started yet. Nothing else sees the wrong count.
+    /// </summary>
+    public static void GiveEachThreadAGlobalQueue()
+    {
+        int count = Environment.ProcessorCount;
+        try
+        {
+            ProcessorCount(null) = Math.Max(count, ProcessorsOfOneGlobalQueue + 1);
+            try
+            {
+                RuntimeHelpers.RunClassConstructor(TypeOf("System.Threading.ThreadPoolWorkQueue" + InCoreLibrary).TypeHandle);
+            }
+            finally
+            {
+                ProcessorCount(null) = count;
+            }
+        }
+        catch (Exception e) when (e is MissingMemberException or TypeLoadException)
+        {
+            // The program's other tests must still run. Code that needs the queue is refused.
+        }
+    }
 
     /// <summary>Throws <see cref="NotSupportedException"/>, with one line, unless this runtime has what is used here.</summary>
     public static void RequireSupported()
@@ -64,6 +96,14 @@ internal static class RuntimeInternals
         }
     }
 
+    /// <summary>Returns whether a work item reads or writes a file, and if so, closes that file.</summary>
+    public static bool TryCloseFileOf(object item)
+    {
+        bool isFileIo = item is not Task && item.GetType().DeclaringType == typeof(SafeFileHandle);
+        (isFileIo ? FileOf(item) : null)?.Dispose();
+        return isFileIo;
+    }
+
     /// <summary>The timer of a source. No public member gives a linked source a <see cref="TimeProvider"/>.</summary>
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_timer")]
     public static extern ref ITimer? TimerOf(CancellationTokenSource source);
@@ -75,15 +115,21 @@ internal static class RuntimeInternals
         _ = TypeOf(TimerType + InCoreLibrary).GetField(TimerFiredField, BindingFlags.Instance | BindingFlags.NonPublic)
             ?? throw new MissingFieldException(TimerType, TimerFiredField);
 
-        WorkQueue queue = new();
+        _ = TypeOf(FileIoType).GetField("_fileHandle", BindingFlags.Instance | BindingFlags.NonPublic)
+            ?? throw new MissingFieldException(FileIoType, "_fileHandle");
+
+        WorkQueue queue = new(sharedRandom: new(0));
         ThreadSettings outer = queue.Attach();
         Task task = Task.Run(static () => { }, CancellationToken.None);
+        ThreadPool.UnsafeQueueUserWorkItem(static _ => { }, state: 0, preferLocal: false);
         outer.Restore();
         Execute(queue.Take() ?? throw new NotSupportedException("a task does not go to its thread's local queue"));
         if (!task.IsCompleted)
         {
             throw new NotSupportedException("a work item does not run its task");
         }
+
+        CapturesGlobalQueue = queue.Take() is not null;
     }
 
     [return: DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicFields
@@ -96,6 +142,12 @@ internal static class RuntimeInternals
 
     [UnsafeAccessor(UnsafeAccessorKind.Method)]
     private static extern void ExecuteDirectly(Task task, Thread? poolThread);
+
+    [UnsafeAccessor(UnsafeAccessorKind.StaticField, Name = "<ProcessorCount>k__BackingField")]
+    private static extern ref int ProcessorCount([UnsafeAccessorType("System.Environment" + InCoreLibrary)] object? type);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_fileHandle")]
+    private static extern ref SafeFileHandle FileOf([UnsafeAccessorType(FileIoType)] object item);
 
     [UnsafeAccessor(UnsafeAccessorKind.StaticField, Name = "t_currentTask")]
     private static extern ref Task? CurrentTask(Task? type);
@@ -116,8 +168,12 @@ internal static class RuntimeInternals
     /// </summary>
     public readonly struct ThreadSettings(object? locals, Task? task, bool isInPool)
     {
+        /// <summary>The generator behind <see cref="Random.Shared"/>, if the process has replaced that.</summary>
+        public (bool IsReplaced, object? Generator) SharedRandom { get; init; }
+
         public void Restore()
         {
+            _ = SharedRandom.IsReplaced ? WorkQueue.ExchangeRandom(SharedRandom.Generator) : null;
             WorkQueue.ExchangeLocals(locals);
             CurrentTask(null) = task;
             IsInPool(Thread.CurrentThread) = isInPool;
@@ -132,12 +188,14 @@ internal static class RuntimeInternals
     {
         private readonly object _locals = RuntimeHelpers.GetUninitializedObject(TypeOf(LocalsType));
         private readonly object _local = NewLocalQueue();
-
-        // With more than 32 processors, each thread that has a local queue also has a global one.
         private readonly ConcurrentQueue<object> _global = new();
+        private readonly object? _random;
 
-        public WorkQueue()
+        /// <summary>Creates a queue.</summary>
+        /// <param name="sharedRandom">Seeds <see cref="Random.Shared"/> for the work items. Default: it stays as it is.</param>
+        public WorkQueue(Prng? sharedRandom = null)
         {
+            _random = sharedRandom is null ? null : NewGenerator(sharedRandom);
             LocalsField("workStealingQueue").SetValue(_locals, _local);
             LocalsField("assignedGlobalWorkItemQueue").SetValue(_locals, _global);
 
@@ -150,12 +208,21 @@ internal static class RuntimeInternals
         /// <summary>Sets the queues of the calling thread, and returns the previous ones.</summary>
         internal static Func<object?, object?> ExchangeLocals { get; } = CompileExchange(LocalsField("threadLocals"));
 
+        /// <summary>Sets the generator behind <see cref="Random.Shared"/> for the calling thread, in the same way.</summary>
+        internal static Func<object?, object?> ExchangeRandom { get; } = CompileExchange(
+            TypeOf("System.Random+ThreadSafeRandom" + InCoreLibrary)
+                .GetField("t_random", BindingFlags.Static | BindingFlags.NonPublic)
+            ?? throw new MissingFieldException(nameof(Random), "t_random"));
+
         /// <summary>Makes this the queue of the calling thread, until the result is restored.</summary>
         public ThreadSettings Attach()
         {
             ref Task? task = ref CurrentTask(null);
             ref bool isInPool = ref IsInPool(Thread.CurrentThread);
-            ThreadSettings outer = new(ExchangeLocals(_locals), task, isInPool);
+            ThreadSettings outer = new(ExchangeLocals(_locals), task, isInPool)
+            {
+                SharedRandom = _random is null ? default : (true, ExchangeRandom(_random)),
+            };
             task = null;
             isInPool = false;
             return outer;
@@ -163,6 +230,19 @@ internal static class RuntimeInternals
 
         /// <summary>Removes an item; <see langword="null"/> if there is none.</summary>
         public object? Take() => LocalPop(_local) ?? (_global.TryDequeue(out object? item) ? item : null);
+
+        private static object NewGenerator(Prng seed)
+        {
+            Type type = TypeOf("System.Random+XoshiroImpl" + InCoreLibrary);
+            object generator = RuntimeHelpers.GetUninitializedObject(type);
+            foreach (FieldInfo state in type.GetFields(BindingFlags.Instance | BindingFlags.NonPublic))
+            {
+                ulong bits = seed.NextUInt64();
+                state.SetValue(generator, state.FieldType == typeof(uint) ? (object)unchecked((uint)bits) : bits);
+            }
+
+            return generator;
+        }
 
         private static FieldInfo LocalsField(string name) =>
             TypeOf(LocalsType).GetField(name) ?? throw new MissingFieldException(LocalsType, name);

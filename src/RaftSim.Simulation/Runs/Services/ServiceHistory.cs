@@ -8,10 +8,12 @@ namespace RaftSim.Simulation.Services;
 /// <param name="requests">The request number of each command.</param>
 /// <param name="invariants">The invariants.</param>
 internal sealed class ServiceHistory(
-    SimWorld world, Lookup<CommandId, ulong> requests, IReadOnlyList<ServiceInvariant> invariants) : IChecker
+    SimWorld world, Lookup<CommandId, ulong> requests, IReadOnlyList<ServiceInvariant> invariants) : IBuiltInChecker
 {
     private readonly List<SimCommand> _commands = [];
     private readonly List<LogIndex> _indexes = [];
+    private readonly List<(Duration At, string Text)> _notes = [];
+    private LogIndex _lastWakeUp;
 
     /// <inheritdoc/>
     public string Name => "service";
@@ -19,8 +21,34 @@ internal sealed class ServiceHistory(
     /// <summary>The commands, in the order of the log.</summary>
     public IReadOnlyList<SimCommand> Commands => _commands;
 
+    /// <summary>The wake-ups of the state machine, and the log of the services with the stops of their servers.</summary>
+    public IReadOnlyList<(Duration At, string Text)> Notes => _notes;
+
     /// <summary>The invariants.</summary>
     public IReadOnlyList<ServiceInvariant> Invariants => invariants;
+
+    /// <inheritdoc/>
+    public void Subscribe(WorldListeners listeners)
+    {
+        listeners.ServiceLogged += (server, line) => Note($"s{server} logs: {line}");
+        listeners.Applying += (server, in entry) =>
+        {
+            if (entry.Index > _lastWakeUp && entry.Wakes(server.Apply!.Machine))
+            {
+                _lastWakeUp = entry.Index;
+                Note("Wake");
+            }
+        };
+    }
+
+    /// <inheritdoc/>
+    public void Stopped(int server)
+    {
+        if (world.Options.Services is not null)
+        {
+            Note($"s{server} stops");
+        }
+    }
 
     /// <inheritdoc/>
     public void Applied(in AppliedObservation observation)
@@ -35,6 +63,8 @@ internal sealed class ServiceHistory(
             }
         }
     }
+
+    private void Note(string text) => _notes.Add((world.Now, text));
 
     private SimCommand Add(int at, in AppliedObservation observation)
     {

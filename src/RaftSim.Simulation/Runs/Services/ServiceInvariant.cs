@@ -24,12 +24,15 @@ internal abstract class ServiceInvariant(string name)
 /// <typeparam name="TMachine">The state machines that it applies to.</typeparam>
 internal sealed class StateInvariant<TMachine>(string name, Func<TMachine, AppliedEntry, bool> holds) : ServiceInvariant(name)
 {
+    /// <inheritdoc cref="StateCondition.DescribeState"/>
+    public Func<IStateMachine, string>? DescribeState { get; init; }
+
     /// <inheritdoc/>
     public override string? FindViolation(int server, IStateMachine machine, SimCommand command, bool isFirst)
     {
         HasChecked |= machine is TMachine;
         return machine is TMachine typed && !holds(typed, command.Entry)
-            ? $"it does not hold on server {server} after {command}"
+            ? $"it does not hold on server {server} after {command}" + (DescribeState is null ? "" : $", for {DescribeState(machine)}")
             : null;
     }
 }

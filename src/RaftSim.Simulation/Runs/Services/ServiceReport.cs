@@ -10,23 +10,25 @@ internal static class ServiceReport
 
     /// <summary>Returns the exception for a failed run.</summary>
     /// <param name="result">The result of the run.</param>
-    /// <param name="commands">The commands that it applied.</param>
+    /// <param name="history">What it applied.</param>
     /// <param name="shrunk">The shrunk run; null if its seed did not fail again.</param>
-    public static SimulationFailedException Of(SimulationResult result, IReadOnlyList<SimCommand> commands, ShrunkRun? shrunk)
+    public static SimulationFailedException Of(SimulationResult result, ServiceHistory history, ShrunkRun? shrunk)
     {
         List<string> lines =
         [
             $"seed {result.Seed}: {result.Verdict}",
             $"replay: Run(seeds: 1, firstSeed: {result.Seed})"
                 + (result.Engine.IsBuiltIn ? "" : $", with Engine = {result.Engine.Code}"),
-            .. shrunk is null
-                ? ["not shrunk: the seed did not fail again, so the run depends on a clock, random numbers or shared state"]
-                : DescribeShrunk(shrunk),
-            .. Section("commands", [.. Describe(commands)]),
+            .. shrunk is null ? [$"not shrunk: {WhyNotShrunk(result)}"] : DescribeShrunk(shrunk),
+            .. Section("commands", [.. Describe(history)]),
             .. result.Violation!.Explanation.ReplaceLineEndings("\n").Split('\n', 2).Skip(1),
         ];
         return new SimulationFailedException(string.Join('\n', lines), result);
     }
+
+    private static string WhyNotShrunk(SimulationResult result) => result.Violation is { Checker: UserCodeWatch.CodeReturns }
+        ? "each run would hang"
+        : "the seed did not fail again, so the run depends on a clock, random numbers or shared state";
 
     private static string[] DescribeShrunk(ShrunkRun shrunk) =>
     [
@@ -40,11 +42,17 @@ internal static class ServiceReport
         .Where(static entry => entry.Decision.Kind != DecisionKind.Request)
         .Select(static entry => $"at {entry.At.Rounded()} {FaultCounts.NameOf(entry.Decision.Fault)}: {entry.Words}");
 
-    private static IEnumerable<string> Describe(IReadOnlyList<SimCommand> commands)
+    private static IEnumerable<string> Describe(ServiceHistory history)
     {
+        Queue<(Duration At, string Text)> notes = new(history.Notes);
         int restores = 0;
-        foreach (SimCommand command in commands)
+        foreach (SimCommand command in history.Commands)
         {
+            while (notes.TryPeek(out var note) && note.At.ToTimeSpan() <= command.AppliedAt)
+            {
+                yield return Describe(notes.Dequeue());
+            }
+
             for (; restores < command.Restores; restores++)
             {
                 yield return "an operator restores an archive";
@@ -52,7 +60,14 @@ internal static class ServiceReport
 
             yield return command.ToString();
         }
+
+        foreach ((Duration At, string Text) note in notes)
+        {
+            yield return Describe(note);
+        }
     }
+
+    private static string Describe((Duration At, string Text) note) => $"{note.Text} (at {note.At.Rounded()})";
 
     private static string[] Section(string title, string[] lines)
     {

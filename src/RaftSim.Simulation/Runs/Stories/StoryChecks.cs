@@ -125,7 +125,7 @@ internal sealed class StoryChecks(World world, SeedRun run)
             return;
         }
 
-        SimServer[] members = Array.FindAll(world.Servers, server => world.IsPresent(server.Number));
+        SimServer[] members = Array.FindAll(world.Servers, server => world.IsPresent(server.Number) && !IsRemoved(server));
         SimServer[] compared = Array.FindAll(members, server => server.Apply?.LastApplied >= results.Last && !IsOlder(server));
         ListIf(compared.Length < members.Length, "some replicas", "their servers are down, behind or on the older version");
         ServerReplica[] servers = Array.ConvertAll(compared, ReplicaComparison.ReplicaOf);
@@ -155,6 +155,9 @@ internal sealed class StoryChecks(World world, SeedRun run)
         sent.Request is ProposeRequest command && (sent.Reply is CommandReply || NewestAccepts(command.Payload));
 
     private bool NewestAccepts(ReadOnlyMemory<byte> command) => CommandValidation.Accepts(world.Versions.Validator, command);
+
+    private bool IsRemoved(SimServer server) =>
+        world.Leader is int leader && !world.Status(leader).Configuration.Contains(server.Status.Self);
 
     private bool IsOlder(SimServer server) => world.Options.UpgradedStateMachine is not null && !server.Code.RunsNew;
 

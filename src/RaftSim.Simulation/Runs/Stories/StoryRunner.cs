@@ -102,7 +102,8 @@ internal sealed class StoryRunner(Action<SimWorld> story, int servers, SimOption
                 + "state");
         }
 
-        if (Catch(() => WriteTimeline(world, lines)) is { } error)
+        // A hang would take as long again.
+        if (result.Violation.Checker is not UserCodeWatch.CodeReturns && Catch(() => WriteTimeline(world, lines)) is { } error)
         {
             lines.Add($"the timeline could not be written: {error.Message}");
         }

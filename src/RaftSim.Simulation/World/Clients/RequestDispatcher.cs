@@ -18,6 +18,9 @@ internal sealed class RequestDispatcher(World world)
     /// <summary>Who calls <see cref="Request"/> at the moment.</summary>
     public RequestSender Sender { get; set; } = RequestSender.Other;
 
+    /// <summary>Whether the writes of the user's services fail as without a leader, so that the servers can converge.</summary>
+    public bool RefusesServices { get; set; }
+
     /// <summary>For tests: replaces the reply that a server sends to a client.</summary>
     public Func<ServerRequest, ServerReply, ServerReply>? TamperReply { get; set; }
 
@@ -51,6 +54,18 @@ internal sealed class RequestDispatcher(World world)
 
         world.Clients.After(Duration.Zero, () => onReply?.Invoke(HostReplies.Unavailable($"server {server} is down")));
         return null;
+    }
+
+    /// <summary>Sends a request of the user's services, as it is.</summary>
+    public void CallForServices(int server, ServerRequest request, Action<ServerReply> onReply)
+    {
+        if (RefusesServices && request.IsWrite)
+        {
+            onReply(new ErrorReply(ServerErrorKind.NoLeader, "No cluster leader"));
+            return;
+        }
+
+        Send(server, world.Versions.WithRequiredVersion(world.At(server), request), RequestSender.Other, onReply);
     }
 
     /// <summary>Registers a job to wait for a leadership session on its server.</summary>

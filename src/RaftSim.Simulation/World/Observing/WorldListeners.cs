@@ -34,6 +34,9 @@ internal sealed class WorldListeners
     /// <summary>A server that is no clone has started, and has not had its first step yet.</summary>
     public Action<int>? Started { get; set; }
 
+    /// <summary>The user's services on a server have written a line to their log.</summary>
+    public Action<int, string>? ServiceLogged { get; set; }
+
     /// <summary>A server gets an input for its next step.</summary>
     public Listener<SimServer, ServerInput>? InputTaken { get; set; }
 

@@ -36,9 +36,6 @@ internal sealed class SimJobs
     /// <summary>Returns the fencing token with which a server runs the job; <see langword="null"/> if it does not.</summary>
     public ulong? FencingTokenOf(int server) => RunOf(server) is { IsActive: true } run ? run.FencingToken : null;
 
-    /// <summary>Ends a server's run, as if its job had thrown. The next one gets a new leadership session.</summary>
-    public void EndRun(int server) => RunOf(server)?.End();
-
     /// <summary>Runs the next step of every job.</summary>
     public void Next()
     {

@@ -3,13 +3,17 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// The thread pool, timers and random numbers of one incarnation of a server. Each work item is an event of the world, after a
-/// random delay, so the seed decides their order. A work item is never interrupted.
+/// The thread pool, timers and random numbers of a client, or of the engine or the services of one incarnation of a server. Each
+/// work item is an event of the world, after a random delay, so the seed decides their order. A work item is never interrupted.
 /// </summary>
 internal sealed class SimProcess
 {
     /// <summary>The invariant that all work of a process is an event of its world.</summary>
     public const string StaysInSimulation = "stays-in-simulation";
+
+    /// <summary>Why code that needs the startup hook cannot run, and the remedy.</summary>
+    public const string LacksHook = "the startup hook of RaftSim.Simulation has not run, which hosts, channels and Task.Yield "
+        + "need. Add that package to the test's project, or RaftSim.Simulation to the STARTUP_HOOKS of its runtime configuration";
 
     // On a slow server, a thread may lose its processor for as long as many iterations take.
     private const int StarvedPerMille = 100;
@@ -23,7 +27,7 @@ internal sealed class SimProcess
     private static SimProcess? _current;
 
     private readonly World _world;
-    private readonly SimServer _server;
+    private readonly SimServer? _server;
     private readonly int _incarnation;
     private readonly SimClock _clock;
     private readonly Draw _draw;
@@ -33,28 +37,42 @@ internal sealed class SimProcess
     private readonly Queue<Action> _deferred = new();
     private readonly List<object> _paused = [];
     private ulong _draws;
-    private volatile ViolationException? _violation;
 
-    public SimProcess(World world, SimServer server)
+    private SimProcess(World world, SimServer? server, string name, Draw draw, bool runsUserCode)
     {
         RuntimeInternals.RequireSupported();
         _world = world;
         _server = server;
-        _incarnation = server.Incarnation;
-        _clock = server.Clock;
-        _draw = Draw.Of(world.Seed, RandomStream.Process).At(server.Number).At(server.Incarnation);
-        _latePerMille = _draw.Below(ProcessKey.Load, 3) switch { 0 => 0, 1 => 5, _ => 50 };
-        _queue = new();
+        _incarnation = server?.Incarnation ?? 0;
+        _clock = server?.Clock ?? default;
+        _draw = draw;
+        _latePerMille = runsUserCode ? 0 : _draw.Below(ProcessKey.Load, 3) switch { 0 => 0, 1 => 5, _ => 50 };
+        _queue = new(runsUserCode ? draw.Stream() : null);
         _context = NewContext();
-        Random = new(_draw.Below(ProcessKey.RandomSeed, int.MaxValue));
+        Name = name;
+        RunsUserCode = runsUserCode;
         Time = new SimTimeProvider(this);
+        if (runsUserCode)
+        {
+            EscapeListener.Start();
+            world.Loop.UserCode.HasProcess = true;
+        }
     }
+
+    /// <summary>The process whose code is running; <see langword="null"/> for none.</summary>
+    public static SimProcess? Running => _current;
 
     /// <summary>The process whose code is running.</summary>
     public static SimProcess Current =>
         _current ?? throw new InvalidOperationException("simulated code runs outside its simulation");
 
-    public Random Random { get; }
+    /// <summary>The subject of a sentence about the process.</summary>
+    public string Name { get; }
+
+    /// <summary>Whether the code is the user's, whose timers are exact, and which is watched for real timers and hangs.</summary>
+    public bool RunsUserCode { get; }
+
+    public Random Random => field ??= new(_draw.Below(ProcessKey.RandomSeed, int.MaxValue));
 
     public TimeProvider Time { get; }
 
@@ -67,11 +85,22 @@ internal sealed class SimProcess
     /// <summary>The monotonic clock.</summary>
     public MonoTime Now => _clock.At(_world.Timeline.Now);
 
-    public WallTime WallClock => _server.WallClockOrigin + new Duration(Now.Nanos);
+    public WallTime WallClock => (_server?.WallClockOrigin ?? new(Processes.WallClockStart)) + new Duration(Now.Nanos);
 
     // A pause that ends early resets only the second time. A process that is still stopping ignores the pauses of the next one.
-    private bool IsPaused =>
-        Math.Min(_server.PausedUntil, _server.BusyUntil) > _world.Timeline.Now && _server.Incarnation == _incarnation;
+    private bool IsPaused => _server is { } server
+        && Math.Min(server.PausedUntil, server.BusyUntil) > _world.Timeline.Now && server.Incarnation == _incarnation;
+
+    public static SimProcess OfEngine(World world, SimServer server) =>
+        new(world, server, $"server {server.Number}", DrawOf(world, RandomStream.Process, server), runsUserCode: false);
+
+    public static SimProcess OfServices(World world, SimServer server) =>
+        new(world, server, $"a service of server {server.Number}", DrawOf(world, RandomStream.ServiceProcess, server),
+            runsUserCode: true);
+
+    /// <summary>Creates a process that never crashes or pauses, and whose clock is right.</summary>
+    public static SimProcess OfClient(World world, string name, int number) =>
+        new(world, server: null, name, Draw.Of(world.Seed, RandomStream.ClientProcess).At(number), runsUserCode: true);
 
     public Draw NextDraw() => _draw.At(++_draws);
 
@@ -80,7 +109,23 @@ internal sealed class SimProcess
 
     /// <summary>Fails the world once the running code has returned, because that code may catch any exception.</summary>
     public ViolationException Fail(string invariant, string problem) =>
-        _violation ??= new(invariant, $"server {_server.Number} {problem}");
+        _world.Loop.FailSoon(new(invariant, $"{Name} {problem}"));
+
+    /// <summary>Fails the world, because the code does something that the seed does not decide.</summary>
+    public void FailAsEscaped(string how) => Fail(StaysInSimulation, $"has escaped the simulation: {how}");
+
+    /// <summary>Returns whether the caller may use the world for this process. If not, the world has failed.</summary>
+    public bool RequireRunning()
+    {
+        // The simulator itself has no process.
+        bool isRunning = _current == this || (_current is null && _flow.Value is null);
+        if (!isRunning)
+        {
+            FailAsMisplaced();
+        }
+
+        return isRunning;
+    }
 
     /// <summary>Queues code.</summary>
     public void Post(Action action) => PostItem(action);
@@ -90,7 +135,7 @@ internal sealed class SimProcess
     {
         Draw draw = NextDraw();
         Duration mean = draw.PerMille(WorkKey.IsLate, _latePerMille) ? _lateDelay : _usualDelay;
-        if (_server.StepMean > Duration.Zero && draw.PerMille(WorkKey.IsStarved, StarvedPerMille))
+        if (_server?.StepMean > Duration.Zero && draw.PerMille(WorkKey.IsStarved, StarvedPerMille))
         {
             mean = _server.StepMean * StarvedSteps;
         }
@@ -116,16 +161,21 @@ internal sealed class SimProcess
         if (IsPaused)
         {
             _paused.Add(work);
-            _world.Loop.ScheduleResume(_server);
+            _world.Loop.ScheduleResume(_server!);
             return;
         }
 
         using Scope scope = Enter();
+        using UserCodeWatch.Call call = RunsUserCode ? _world.Loop.UserCode.Enter(this) : default;
         try
         {
             if (work is Action action)
             {
                 action();
+            }
+            else if (RunsUserCode)
+            {
+                EscapeListener.Execute(this, work);
             }
             else
             {
@@ -164,7 +214,29 @@ internal sealed class SimProcess
     {
         if (change is { ThreadContextChanged: true, CurrentValue: { } process } && process != _current)
         {
-            process.Fail(StaysInSimulation, $"has left the simulation for another thread:\n{Environment.StackTrace}");
+            process.FailAsMisplaced();
+        }
+    }
+
+    private static Draw DrawOf(World world, RandomStream stream, SimServer server) =>
+        Draw.Of(world.Seed, stream).At(server.Number).At(server.Incarnation);
+
+    private void FailAsMisplaced()
+    {
+        if (!RunsUserCode)
+        {
+            Fail(StaysInSimulation, $"has left the simulation for another thread:\n{Environment.StackTrace}");
+        }
+        else if (_current is { } other)
+        {
+            FailAsEscaped($"it is resumed by {other.Name}{(CallSite.Find() is { } site ? $", {site}" : "")}. Servers and clients "
+                + "must not share a task, a channel, a semaphore or a client. In a fake, use a lock, and wait with Task.Delay");
+        }
+        else
+        {
+            FailAsEscaped(RuntimeInternals.CapturesGlobalQueue
+                ? "it continues on another thread. Use Task.Run in place of a thread or LongRunning, and a fake for real I/O"
+                : $"it continues on another thread, perhaps because {LacksHook}");
         }
     }
 
@@ -184,9 +256,10 @@ internal sealed class SimProcess
             PostItem(item);
         }
 
-        if (_violation is { } violation)
+        // Inside another process, the exception would reach the user's code.
+        if (_current is null)
         {
-            throw violation;
+            _world.Loop.ThrowIfFailing();
         }
 
         while (_deferred.TryDequeue(out Action? action))

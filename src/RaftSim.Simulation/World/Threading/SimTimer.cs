@@ -1,6 +1,6 @@
 namespace RaftSim.Simulation;
 
-/// <summary>A timer in virtual time. Like a real one, it counts whole milliseconds, and fires a little late.</summary>
+/// <summary>A timer in virtual time. Like a real one, it counts whole milliseconds. An engine's fires a little late.</summary>
 /// <param name="process">The process in which the callback runs.</param>
 /// <param name="callback">The callback.</param>
 /// <param name="state">Its argument.</param>
@@ -23,7 +23,7 @@ internal sealed class SimTimer(SimProcess process, TimerCallback callback, objec
     {
         long milliseconds = dueTime.Ticks / TimeSpan.TicksPerMillisecond;
         ArgumentOutOfRangeException.ThrowIfLessThan(milliseconds, Timeout.Infinite, nameof(dueTime));
-        if (_isDisposed)
+        if (_isDisposed || !process.RequireRunning())
         {
             return false;
         }
@@ -32,7 +32,7 @@ internal sealed class SimTimer(SimProcess process, TimerCallback callback, objec
         _due = milliseconds == Timeout.Infinite
             ? MonoTime.Never
             : process.Now + Duration.Milliseconds(milliseconds)
-                + process.NextDraw().Between(Draw.OnlyValue, Duration.Zero, _latenessMax);
+                + process.NextDraw().Between(Draw.OnlyValue, Duration.Zero, process.RunsUserCode ? Duration.Zero : _latenessMax);
         Schedule();
         return true;
     }
@@ -58,7 +58,7 @@ internal sealed class SimTimer(SimProcess process, TimerCallback callback, objec
         }
 
         _hasFired = true;
-        Change(_period > TimeSpan.Zero ? _period : Timeout.InfiniteTimeSpan, _period);
+        Change(_period.Ticks >= TimeSpan.TicksPerMillisecond ? _period : Timeout.InfiniteTimeSpan, _period);
         if (context is not null)
         {
             ExecutionContext.Restore(context);
