@@ -8,7 +8,7 @@ using Shop;
 namespace RaftSim.Simulation.Tests.Services;
 
 /// <summary>The outbox of examples/orders passes each kind of test, and the usual bugs of an outbox do not.</summary>
-public sealed class OutboxTests(Xunit.Abstractions.ITestOutputHelper output)
+public sealed class OutboxTests
 {
     private static readonly RunFixture<FakeProvider> _provider = new(static (time, random) => new(time, random));
 
@@ -37,18 +37,21 @@ public sealed class OutboxTests(Xunit.Abstractions.ITestOutputHelper output)
     [InlineData(OutboxBug.TimeoutIsFailure)]
     [Extended]
     [Slow]
-    public async Task A_bug_is_found_and_shrunk(OutboxBug bug)
+    public void A_bug_is_found_and_shrunk(OutboxBug bug)
     {
         FaultTest<OrderBook> test = TestOf(Flawed(bug), SimEngine.Builtin);
 
         Exception failure = Assert.ThrowsAny<Exception>(() => test.ToProperty().Check(Property.Config.WithMaxTest(100)));
 
-        FaultTestException shrunk = Assert.IsType<FaultTestException>(failure.InnerException);
-        output.WriteLine($"after {test.Coverage.Schedules} schedules: {shrunk.Message}");
-        Assert.Contains(nameof(Assert.DoesNotContain), shrunk.Message, StringComparison.Ordinal);
-        Assert.InRange(shrunk.Schedule.ToString().Split("test.").Length, 2, 20);
-        await TestOf(Flawed(OutboxBug.None), SimEngine.Builtin).RunAsync(shrunk.Schedule);
+        Assert.Contains("after healing: Assert.DoesNotContain() Failure", failure.Message, StringComparison.Ordinal);
+        Assert.InRange(failure.Message.Split("test.Command(").Length - 1, 1, 20);
     }
+
+    [Fact]
+    [Extended]
+    [Slow]
+    public void The_same_code_passes_without_a_bug() =>
+        TestOf(Flawed(OutboxBug.None), SimEngine.Builtin).ToProperty().Check(Property.Config.WithMaxTest(30));
 
     [Fact]
     public async Task A_crashed_leader_does_not_charge_what_it_has_recorded()

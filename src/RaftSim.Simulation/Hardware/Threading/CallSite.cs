@@ -10,6 +10,10 @@ internal sealed record CallSite(string Method, string? Called)
     private static readonly string[] _libraries =
         ["System", "Microsoft", "Polly", "RaftSim.Core", "RaftSim.Runtime", "RaftSim.Simulation", "RaftSim.FaultTesting"];
 
+    // The types that only start an async method, or deliver an event or an exception.
+    private static readonly string[] _plumbing =
+        ["System.Runtime.", "System.Diagnostics.", "System.AppContext", "RaftSim.Simulation."];
+
     /// <summary>Searches the stack of this thread, up to the simulator's loop.</summary>
     public static CallSite? Find()
     {
@@ -21,7 +25,7 @@ internal sealed record CallSite(string Method, string? Called)
                 continue;
             }
 
-            if (string.Equals(type, typeof(Watchdog).FullName, StringComparison.Ordinal) && called is not null)
+            if (string.Equals(type, typeof(Watchdog).FullName, StringComparison.Ordinal))
             {
                 break;
             }
@@ -32,10 +36,7 @@ internal sealed record CallSite(string Method, string? Called)
                 return new(name, called);
             }
 
-            bool isPlumbing = type.StartsWith("System.Runtime.", StringComparison.Ordinal)
-                || type.StartsWith("System.Diagnostics.", StringComparison.Ordinal)
-                || type.StartsWith("RaftSim.Simulation.", StringComparison.Ordinal);
-            called = isPlumbing ? called : name;
+            called = _plumbing.Any(prefix => type.StartsWith(prefix, StringComparison.Ordinal)) ? called : name;
         }
 
         return null;

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Runtime;
+using ThreadState = System.Threading.ThreadState;
 
 namespace RaftSim.Simulation;
 
@@ -114,8 +115,13 @@ internal sealed class Watchdog
         bool isSameCall = _depth > 0 && _calls == _seenCalls && _problem is null && !Debugger.IsAttached;
         _seenCalls = _calls;
         _looks = isSameCall ? _looks + 1 : 0;
-        _blockedLooks = isSameCall && thread.ThreadState.HasFlag(System.Threading.ThreadState.WaitSleepJoin) ? _blockedLooks + 1 : 0;
-        if (_blockedLooks >= BlockedSecondsMax * LooksPerSecond)
+        _blockedLooks = isSameCall && thread.ThreadState.HasFlag(ThreadState.WaitSleepJoin) ? _blockedLooks + 1 : 0;
+        if (thread.ThreadState.HasFlag(ThreadState.WaitSleepJoin | ThreadState.AbortRequested))
+        {
+            // An abort does not end a wait.
+            thread.Interrupt();
+        }
+        else if (_blockedLooks >= BlockedSecondsMax * LooksPerSecond)
         {
             Abort("blocks its thread instead of awaiting");
         }
