@@ -9,7 +9,7 @@ namespace RaftSim.Testing;
 /// <param name="Text">What it was.</param>
 internal sealed record RunNote(int EntriesBefore, TimeSpan At, string Text);
 
-/// <summary>Lists what has led to a failure, if its schedule does not show that: wake-ups, and what services and jobs did.</summary>
+/// <summary>Lists what has led to a failure, beyond its schedule: wake-ups, and what services and jobs did.</summary>
 /// <param name="setup">The settings of the run.</param>
 /// <param name="log">The entries that were applied until the failure.</param>
 /// <param name="notes">What has happened between them.</param>

@@ -17,7 +17,7 @@ public sealed class EscapeTests
         static _ => Task.Delay(TimeSpan.FromHours(1)));
 
     [Fact]
-    public Task The_timeout_of_an_HttpClient() => AssertFailsAsync("set its Timeout to Timeout.InfiniteTimeSpan", static async _ =>
+    public Task The_timeout_of_an_HttpClient() => AssertFailsAsync("Timeout to Timeout.InfiniteTimeSpan", static async _ =>
     {
         using HttpClient http = new(new FakeHandler());
         await http.GetAsync(new Uri("http://fake.invalid"));
@@ -68,7 +68,8 @@ public sealed class EscapeTests
 
         Exception failure = await Assert.ThrowsAsync<FaultTestException>(() => test.RunAsync(_schedule));
 
-        Assert.Matches("at the command \"add\", has not returned within 2 s, in EndlessMachine.Apply(?s).*seed: 77", failure.Message);
+        Assert.Matches(
+            "(?s)at the command \"add\", has not returned within 2 s, in EndlessMachine.Apply.*seed: 77", failure.Message);
     }
 
     // A stack overflow prints this stack.
@@ -114,7 +115,8 @@ public sealed class EscapeTests
 
         public string Stack { get; private set; } = "";
 
-        public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => Observer?.Stack += Environment.StackTrace;
+        public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result) =>
+            Observer?.Stack += Environment.StackTrace;
 
         protected override void Save(IBufferWriter<byte> state) => state.Write([]);
 

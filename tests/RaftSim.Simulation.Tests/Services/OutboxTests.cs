@@ -57,14 +57,13 @@ public sealed class OutboxTests
     public async Task A_crashed_leader_does_not_charge_what_it_has_recorded()
     {
         FaultTest<OrderBook> test = TestOf(Flawed(OutboxBug.ChargesAfterRecording), SimEngine.Builtin);
-        FaultStep[] orders = [.. Enumerable.Range(1, 20).Select(id => test.Command(new Place(id, 5)))];
-        FaultStep[] steps = [FaultStep.Clients(orders), FaultStep.Wait(300)];
-        await test.RunAsync(new(3, 1, steps));
+        FaultStep order = FaultStep.Clients([test.Command(new Place(137, 7622))]);
+        await test.RunAsync(new(3, 145439, [order]));
 
         Exception failure =
-            await Assert.ThrowsAsync<FaultTestException>(() => test.RunAsync(new(3, 1, [.. steps, FaultStep.PowerLoss()])));
+            await Assert.ThrowsAsync<FaultTestException>(() => test.RunAsync(new(3, 145439, [order, FaultStep.Crash(0)])));
 
-        Assert.Matches(@"(?s)RecordPayment\(\d+, true\) -> true\n.*s0 crashes \(at ", failure.Message);
+        Golden.Check("tests/RaftSim.Simulation.Tests/Services/lost-payment.txt", $"{failure.Message.ReplaceLineEndings("\n")}\n");
     }
 
     [Fact]
@@ -131,7 +130,8 @@ public sealed class OutboxTests
         Assert.Matches("all-charged: .* is still false for the state .*Confirmed", failure.Message);
     }
 
-    private static void AddExample(IServiceCollection services) => services.AddOrders().AddSingleton<IPaymentProvider>(_provider.Value);
+    private static void AddExample(IServiceCollection services) =>
+        services.AddOrders().AddSingleton<IPaymentProvider>(_provider.Value);
 
     private static Action<IServiceCollection> Flawed(OutboxBug bug) => services =>
         services.AddSingleton(() => bug).AddSingleton<IPaymentProvider>(_provider.Value).AddLeaderJob<FlawedOutbox>();
@@ -152,5 +152,6 @@ public sealed class OutboxTests
             .WithQueries(Gen.Choose(1, 500).Select(static id => new GetOrder(id)))
             .WithEventually(static orders => orders.ById.Values.All(static order => order.Status != OrderStatus.Confirmed))
             .WithFinalCheck(static (orders, _) => Assert.DoesNotContain(
-                orders.ById.Values, static order => _provider.Value.ChargesOf(order) != (order.Status == OrderStatus.Paid ? 1 : 0)));
+                orders.ById.Values,
+                static order => _provider.Value.ChargesOf(order) != (order.Status == OrderStatus.Paid ? 1 : 0)));
 }

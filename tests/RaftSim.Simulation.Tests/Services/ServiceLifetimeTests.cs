@@ -7,7 +7,7 @@ using Shop;
 
 namespace RaftSim.Simulation.Tests.Services;
 
-/// <summary>The user's services start and end with their simulated server, and the seed decides the order of their work.</summary>
+/// <summary>The user's services start and end with their simulated server, and the seed orders their work.</summary>
 public sealed class ServiceLifetimeTests
 {
     private readonly List<string> _seen = [];
@@ -21,6 +21,26 @@ public sealed class ServiceLifetimeTests
         world.RunFor(Duration.Seconds(5));
 
         Assert.Equal(["start", "tick"], _seen);
+    }
+
+    [Fact]
+    public void The_finalizer_of_a_timer_does_not_continue_a_crashed_service()
+    {
+        SimWorld world = WorldOf(Worker.WithTime(async (time, token) =>
+        {
+            using PeriodicTimer timer = new(TimeSpan.FromSeconds(1), time);
+            _seen.Add($"{await timer.WaitForNextTickAsync(token)}");
+        }));
+        world.RunFor(Duration.Milliseconds(100));
+        world.Crash(0);
+        world.RunFor(Duration.Seconds(2));
+        world.Restart(0);
+
+        GC.Collect();
+        GC.WaitForPendingFinalizers();
+        world.RunFor(Duration.Seconds(2));
+
+        Assert.Equal(["True"], _seen);
     }
 
     [Fact]

@@ -23,6 +23,7 @@ internal static class RuntimeInternals
     private const string InCoreLibrary = ", System.Private.CoreLib";
     private const string LocalsType = "System.Threading.ThreadPoolWorkQueueThreadLocals" + InCoreLibrary;
     private const string LocalQueueType = "System.Threading.ThreadPoolWorkQueue+WorkStealingQueue";
+    private const string TickStateType = "System.Threading.PeriodicTimer+State" + InCoreLibrary;
     private const string FileIoType = "Microsoft.Win32.SafeHandles.SafeFileHandle+ThreadPoolValueTaskSource" + InCoreLibrary;
 
     // With more processors than this, each thread that has a local queue also has a global one.
@@ -104,6 +105,20 @@ internal static class RuntimeInternals
         return isFileIo;
     }
 
+    /// <summary>Takes the state of a <see cref="PeriodicTimer"/>, which refers to that timer only while it is awaited.</summary>
+    public static bool TrySuppressFinalizerOfAwaitedTimer(object state)
+    {
+        if (OwnerOf(state) is not { } timer)
+        {
+            return false;
+        }
+
+#pragma warning disable CA1816
+        GC.SuppressFinalize(timer);
+#pragma warning restore CA1816
+        return true;
+    }
+
     /// <summary>The timer of a source. No public member gives a linked source a <see cref="TimeProvider"/>.</summary>
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_timer")]
     public static extern ref ITimer? TimerOf(CancellationTokenSource source);
@@ -112,11 +127,9 @@ internal static class RuntimeInternals
     {
         using CancellationTokenSource source = new();
         _ = TimerOf(source);
-        _ = TypeOf(TimerType + InCoreLibrary).GetField(TimerFiredField, BindingFlags.Instance | BindingFlags.NonPublic)
-            ?? throw new MissingFieldException(TimerType, TimerFiredField);
-
-        _ = TypeOf(FileIoType).GetField("_fileHandle", BindingFlags.Instance | BindingFlags.NonPublic)
-            ?? throw new MissingFieldException(FileIoType, "_fileHandle");
+        FieldOf(TypeOf(TimerType + InCoreLibrary), TimerFiredField);
+        FieldOf(TypeOf(FileIoType), "_fileHandle");
+        FieldOf(TypeOf(TickStateType), "_owner");
 
         WorkQueue queue = new(sharedRandom: new(0));
         ThreadSettings outer = queue.Attach();
@@ -131,6 +144,13 @@ internal static class RuntimeInternals
 
         CapturesGlobalQueue = queue.Take() is not null;
     }
+
+    private static FieldInfo FieldOf(
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicFields
+            | DynamicallyAccessedMemberTypes.NonPublicFields)] Type type,
+        string name) =>
+        type.GetField(name, BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic)
+        ?? throw new MissingFieldException(type.FullName, name);
 
     [return: DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicFields
         | DynamicallyAccessedMemberTypes.NonPublicFields | DynamicallyAccessedMemberTypes.PublicConstructors
@@ -148,6 +168,9 @@ internal static class RuntimeInternals
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_fileHandle")]
     private static extern ref SafeFileHandle FileOf([UnsafeAccessorType(FileIoType)] object item);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_owner")]
+    private static extern ref PeriodicTimer? OwnerOf([UnsafeAccessorType(TickStateType)] object state);
 
     [UnsafeAccessor(UnsafeAccessorKind.StaticField, Name = "t_currentTask")]
     private static extern ref Task? CurrentTask(Task? type);
@@ -209,10 +232,8 @@ internal static class RuntimeInternals
         internal static Func<object?, object?> ExchangeLocals { get; } = CompileExchange(LocalsField("threadLocals"));
 
         /// <summary>Sets the generator behind <see cref="Random.Shared"/> for the calling thread, in the same way.</summary>
-        internal static Func<object?, object?> ExchangeRandom { get; } = CompileExchange(
-            TypeOf("System.Random+ThreadSafeRandom" + InCoreLibrary)
-                .GetField("t_random", BindingFlags.Static | BindingFlags.NonPublic)
-            ?? throw new MissingFieldException(nameof(Random), "t_random"));
+        internal static Func<object?, object?> ExchangeRandom { get; } =
+            CompileExchange(FieldOf(TypeOf("System.Random+ThreadSafeRandom" + InCoreLibrary), "t_random"));
 
         /// <summary>Makes this the queue of the calling thread, until the result is restored.</summary>
         public ThreadSettings Attach()
@@ -244,8 +265,7 @@ internal static class RuntimeInternals
             return generator;
         }
 
-        private static FieldInfo LocalsField(string name) =>
-            TypeOf(LocalsType).GetField(name) ?? throw new MissingFieldException(LocalsType, name);
+        private static FieldInfo LocalsField(string name) => FieldOf(TypeOf(LocalsType), name);
 
         // An accessor cannot return a reference to a field of an inaccessible type, and reflection is too slow for each item.
         private static Func<object?, object?> CompileExchange(FieldInfo field)

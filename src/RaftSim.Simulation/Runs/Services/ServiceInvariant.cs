@@ -32,7 +32,8 @@ internal sealed class StateInvariant<TMachine>(string name, Func<TMachine, Appli
     {
         HasChecked |= machine is TMachine;
         return machine is TMachine typed && !holds(typed, command.Entry)
-            ? $"it does not hold on server {server} after {command}" + (DescribeState is null ? "" : $", for {DescribeState(machine)}")
+            ? $"it does not hold on server {server} after {command}"
+                + (DescribeState is null ? "" : $", for {DescribeState(machine)}")
             : null;
     }
 }

@@ -16,7 +16,8 @@ internal sealed class StateExcerpt<TState>(RaftSerializer serializer, Func<TStat
     public string Describe(TState state)
     {
         byte[] bytes = serializer.ToBytesKeepingNulls(state);
-        if (bytes.Length <= WholeBytesMax || serializer.ShapeOf(typeof(TState)) is not { } shape || JsonNode.Parse(bytes) is not { } root)
+        if (bytes.Length <= WholeBytesMax || serializer.ShapeOf(typeof(TState)) is not { } shape
+            || JsonNode.Parse(bytes) is not { } root)
         {
             return $"the state {ByteFormatter.Of(bytes)}";
         }

@@ -14,7 +14,7 @@ namespace RaftSim.Simulation;
 public static class TypedSimExtensions
 {
     /// <summary>Returns a client for the world's state machine.</summary>
-    /// <typeparam name="TMachine">The class that <see cref="SimOptions.StateMachine"/>, or that for an upgrade, creates.</typeparam>
+    /// <typeparam name="TMachine">Its class, or that of its upgraded version.</typeparam>
     public static ISimClient<TMachine> For<TMachine>(this SimWorld world)
         where TMachine : SimpleStateMachine
     {

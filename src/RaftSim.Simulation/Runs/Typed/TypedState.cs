@@ -51,5 +51,6 @@ internal sealed class EventualCondition
         machines.FirstOrDefault(machine => !Condition.Holds(machine));
 
     public string DescribeFailure(IStateMachine machine) =>
-        $"{Limit} after the faults have ended, the condition {Condition.Name} is still false for {Condition.DescribeState(machine)}";
+        $"{Limit} after the faults have ended, the condition {Condition.Name} is still false for "
+        + Condition.DescribeState(machine);
 }

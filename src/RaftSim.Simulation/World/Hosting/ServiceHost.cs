@@ -60,11 +60,13 @@ internal sealed class ServiceHost(Action<IServiceCollection> addServices, Leader
         await StopAsync(host, workers, start).WaitAsync(_shutdownTimeout, leadership.Time, CancellationToken.None)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return Array.Find(workers, static worker => worker.ExecuteTask is { IsCompleted: false }) is { } running
-            ? $"{NameOf(running)} still runs {_shutdownTimeout.TotalSeconds} s after it was cancelled. Pass its token to every wait"
+            ? $"{NameOf(running)} still runs {_shutdownTimeout.TotalSeconds} s after it was cancelled. "
+                + "Pass its token to every wait"
             : null;
     }
 
-    private static string NameOf(BackgroundService worker) => worker is LeaderJobService ? "the leader job" : worker.GetType().Name;
+    private static string NameOf(BackgroundService worker) =>
+        worker is LeaderJobService ? "the leader job" : worker.GetType().Name;
 
     // As in production, the jobs return first.
     private static async Task StopAsync(IHost host, BackgroundService[] workers, Task start)
@@ -84,18 +86,22 @@ internal sealed class ServiceHost(Action<IServiceCollection> addServices, Leader
             services.Remove(service);
         }
 
-        static bool IsImplementation(ServiceDescriptor service) => !service.IsKeyedService && service.ImplementationType == typeof(T);
+        static bool IsImplementation(ServiceDescriptor service) =>
+            !service.IsKeyedService && service.ImplementationType == typeof(T);
     }
 
     private void FailUnlessStopping(BackgroundService[] workers)
     {
-        if (!IsStopping)
+        if (IsStopping)
         {
-            Fail(Array.Find(workers, static worker => worker.ExecuteTask is { IsFaulted: true } or { IsCanceled: true }) is { } failed
-                ? $"has stopped its application, and with it the server, because {NameOf(failed)} threw "
-                    + (failed.ExecuteTask!.Exception?.InnerException?.ToString() ?? "an OperationCanceledException")
-                : "has stopped its application, and with it the server");
+            return;
         }
+
+        BackgroundService? failed =
+            Array.Find(workers, static worker => worker.ExecuteTask is { IsFaulted: true } or { IsCanceled: true });
+        string exception = failed?.ExecuteTask!.Exception?.InnerException?.ToString() ?? "an OperationCanceledException";
+        Fail("has stopped its application, and with it the server"
+            + (failed is null ? "" : $", because {NameOf(failed)} threw {exception}"));
     }
 
     // The usual builder would watch files, and listen to the signals of the test's process.

@@ -16,7 +16,8 @@ public sealed class RunFixture<T>(Func<TimeProvider, Random, T> create)
 
     /// <summary>The instance of the current run. It is created at the first use.</summary>
     /// <exception cref="InvalidOperationException">No run is in progress.</exception>
-    public T Value => (RunScope.Current ?? throw new InvalidOperationException(
-        $"a {typeof(T).Name} exists only during a run: use Value inside the functions of a FaultTest, or of a world with Services"))
-        .Get(this, _create);
+    public T Value => RunScope.Current is { } run
+        ? run.Get(this, _create)
+        : throw new InvalidOperationException($"a {typeof(T).Name} exists only during a run: use Value inside the functions "
+            + "of a FaultTest, or of a world with Services");
 }

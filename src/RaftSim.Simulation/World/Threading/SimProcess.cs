@@ -51,7 +51,7 @@ internal sealed class SimProcess
         _context = NewContext();
         Name = name;
         RunsUserCode = runsUserCode;
-        Time = new SimTimeProvider(this);
+        Time = new(this);
         if (runsUserCode)
         {
             EscapeListener.Start();
@@ -74,7 +74,7 @@ internal sealed class SimProcess
 
     public Random Random => field ??= new(_draw.Below(ProcessKey.RandomSeed, int.MaxValue));
 
-    public TimeProvider Time { get; }
+    public SimTimeProvider Time { get; }
 
     /// <summary>Whether the process has ended, so that none of its code runs again.</summary>
     public bool HasEnded { get; private set; }
@@ -251,6 +251,7 @@ internal sealed class SimProcess
 
     private void Leave()
     {
+        Time.SuppressFinalizers();
         while (_queue.Take() is { } item)
         {
             PostItem(item);

@@ -6,6 +6,9 @@ internal sealed class SimTimeProvider(SimProcess process) : TimeProvider
     /// <summary>Timestamps count nanoseconds.</summary>
     public const long Frequency = 1_000_000_000;
 
+    // The states of those that have not been awaited yet.
+    private readonly List<object> _periodicTimers = [];
+
     public override long TimestampFrequency => Frequency;
 
     public override TimeZoneInfo LocalTimeZone => TimeZoneInfo.Utc;
@@ -19,6 +22,17 @@ internal sealed class SimTimeProvider(SimProcess process) : TimeProvider
     {
         SimTimer timer = new(process, callback, state, ExecutionContext.Capture());
         timer.Change(dueTime, period);
+        if (state?.GetType().DeclaringType == typeof(PeriodicTimer))
+        {
+            _periodicTimers.Add(state);
+        }
+
         return timer;
     }
+
+    /// <summary>
+    /// Must be called after each work item. The finalizer of a <see cref="PeriodicTimer"/> ends the wait for its tick, which
+    /// would run the code of a crashed process on a real thread.
+    /// </summary>
+    public void SuppressFinalizers() => _periodicTimers.RemoveAll(RuntimeInternals.TrySuppressFinalizerOfAwaitedTimer);
 }
