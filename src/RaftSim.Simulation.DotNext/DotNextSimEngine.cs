@@ -43,7 +43,7 @@ internal sealed class DotNextSimEngine : SimEngine
         ElectedByMembers elections = new(world, members);
         return
         [
-            members, elections, new CommittedOnMembers(world, members, elections), new DurableResponses(world),
+            members, elections, new CommittedOnMembers(world, members, elections), new DurableResponses(world, members),
             new WholeMessages(elections), new LeadersStepDown(world, members), new ConfirmedReads(world, members),
             new TermsSpread(world),
         ];

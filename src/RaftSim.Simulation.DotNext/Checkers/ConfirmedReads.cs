@@ -16,6 +16,9 @@ internal sealed class ConfirmedReads(IReadOnlyWorld world, LoggedMembers members
     private readonly Dictionary<(DiskId Leader, DiskId Member), Duration> _respondedAt = [];
     private readonly PerServer<Duration> _repliedAt = new(static _ => new(-1));
 
+    // The latest query that a stopped server may have confirmed. Its reply may arrive after its log and its disk are gone.
+    private Duration _confirmedByStopped = new(-1);
+
     public string Name => "reads-confirmed";
 
     public bool? HasJudged { get; private set; } = false;
@@ -41,6 +44,15 @@ internal sealed class ConfirmedReads(IReadOnlyWorld world, LoggedMembers members
         }
     }
 
+    public void Stopped(int server)
+    {
+        SimServer stopped = world.At(server);
+        Duration repliedAt = _repliedAt[server];
+        _confirmedByStopped = _respondedAt.Values.Append(repliedAt)
+            .Where(since => since > _confirmedByStopped && since <= repliedAt && IsConfirmed(stopped, since))
+            .Append(_confirmedByStopped).Max();
+    }
+
     public void Replied(in ReplyObservation observation)
     {
         (int receiver, Duration askedAt) = (observation.Server, observation.AskedAt);
@@ -50,7 +62,7 @@ internal sealed class ConfirmedReads(IReadOnlyWorld world, LoggedMembers members
         }
 
         HasJudged = true;
-        if (!IsConfirmed(world.At(receiver), askedAt)
+        if (askedAt > _confirmedByStopped && !IsConfirmed(world.At(receiver), askedAt)
             && !Array.Exists(world.Servers, server => _repliedAt[server.Number] >= askedAt && IsConfirmed(server, askedAt)))
         {
             throw new ViolationException(

@@ -10,7 +10,7 @@ namespace RaftSim.Simulation.DotNext;
 /// entries (dissertation §3.8). The term of both survives a crash, and the entries stay for as long as that term lasts.
 /// </summary>
 /// <remarks>DotNext rejects a request, and RaftSim's heartbeats name a term, before that term is durable.</remarks>
-internal sealed class DurableResponses(IReadOnlyWorld world) : IBuiltInChecker
+internal sealed class DurableResponses(IReadOnlyWorld world, LoggedMembers members) : IBuiltInChecker
 {
     private readonly Dictionary<DiskId, (Term Term, LogIndex Acknowledged)> _promised = [];
 
@@ -52,6 +52,12 @@ internal sealed class DurableResponses(IReadOnlyWorld world) : IBuiltInChecker
         ref readonly RaftMessage message = ref envelope.Message.Raft;
         if (message.Reject
             || message.Kind is not (RaftMessageKind.Vote or RaftMessageKind.VoteReply or RaftMessageKind.AppendReply))
+        {
+            return;
+        }
+
+        // A node that is being replaced stops waiting for its own vote. Its campaign goes on, but cannot win.
+        if (message.Kind == RaftMessageKind.Vote && members.InUse(world.At(server)) is null)
         {
             return;
         }
