@@ -24,8 +24,8 @@ public sealed class OrderTests
     private static FaultTest<OrderBook> NewTest(FaultTarget target) =>
         new FaultTest<OrderBook>(() => new OrderBook()) { Target = target }
             .WithServices(services => services.AddOrders().AddSingleton<IPaymentProvider>(_provider.Value))
-            .WithCommands(Gen.Choose(1, 500).Zip(Gen.Choose(1, 10_000), (id, cents) => new Place(id, cents)))
-            .WithQueries(Gen.Choose(1, 500).Select(id => new GetOrder(id)))
+            .WithCommands(Gen.Choose(1, 200).Zip(Gen.Choose(1, 10_000), (id, cents) => new Place(id, cents)))
+            .WithQueries(Gen.Choose(1, 200).Select(id => new GetOrder(id)))
             .WithEventually(orders => orders.ById.Values.All(order => order.Status != OrderStatus.Confirmed))
             .WithFinalCheck((orders, _) => Assert.DoesNotContain(orders.ById.Values, IsChargedWrongly));
 

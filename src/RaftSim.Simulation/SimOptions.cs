@@ -76,6 +76,12 @@ public sealed record SimOptions
     public Action<IServiceCollection>? Services { get; init; }
 
     /// <summary>
+    /// Selects the exceptions after which a leader job of <see cref="Services"/> is restarted, besides those of failed requests,
+    /// timeouts and cancellations. Any other exception of a job fails the world. Default: no further ones.
+    /// </summary>
+    public Func<Exception, bool>? IsExpectedInJob { get; init; }
+
+    /// <summary>
     /// Changes the options of a server, by its number, once before its first start. Use <c>with</c>, or
     /// <see cref="SimServerExtensions.WithRedundancyZone"/>, <see cref="SimServerExtensions.WithUpgradeVersion"/>,
     /// <see cref="SimServerExtensions.WithNonVotingServer"/>, <see cref="SimServerExtensions.WithLeaderPriority"/> and

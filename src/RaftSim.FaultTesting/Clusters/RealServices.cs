@@ -21,6 +21,7 @@ internal sealed class RealServices
         _connection.Server = number;
         _host = new(code.AddTo, server.Leadership with { Server = _connection }, machine)
         {
+            IsExpectedInJob = cluster.Setup.IsExpectedInJob,
             Log = line => cluster.Note($"s{number} logs: {line}"),
             Fail = problem => (server.Completion.IsCompleted ? null : code)?.Fail($"a service of server {number} {problem}"),
         };

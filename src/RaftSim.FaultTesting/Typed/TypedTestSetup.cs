@@ -28,6 +28,13 @@ internal sealed class TypedTestSetup
 
     public List<JobCode> Jobs { get; } = [];
 
+    /// <inheritdoc cref="SimOptions.IsExpectedInJob"/>
+    public Func<Exception, bool>? IsExpectedInJob { get; private set; }
+
+    public void ExpectInJobs(Func<Exception, bool>? isExpected) => IsExpectedInJob = IsExpectedInJob is { } earlier
+        ? failure => earlier(failure) || isExpected?.Invoke(failure) == true
+        : isExpected;
+
     /// <summary>
     /// Checks the invariants after every entry, and then runs the final checks. One replica suffices, because the servers were
     /// compared with such replicas.

@@ -1,5 +1,4 @@
 using System.Text;
-using RaftSim.Runtime;
 
 namespace RaftSim.Testing;
 
@@ -14,9 +13,4 @@ internal sealed record ClientCode(
 {
     public static ClientCode OfText(Func<FaultClient, string, Task<string>> function) => new(async (client, call) =>
         Encoding.UTF8.GetBytes(await function(client, Encoding.UTF8.GetString(call.Payload.Span)).ConfigureAwait(false)));
-
-    /// <summary>Returns whether faults explain an exception. Polly's timeout wraps a cancellation.</summary>
-    public static bool IsCausedByFaults(Exception failure) =>
-        failure is RaftRequestException or OperationCanceledException or TimeoutException
-            or { InnerException: OperationCanceledException };
 }

@@ -52,7 +52,7 @@ internal sealed class ClientCodeHost
         {
             operation.Fail();
         }
-        catch (Exception failure) when (ClientCode.IsCausedByFaults(failure) || _code.IsUnknown?.Invoke(failure) == true)
+        catch (Exception failure) when (failure.IsCausedByFaults() || _code.IsUnknown?.Invoke(failure) == true)
         {
             // The operation stays without a result, because any of its commands may have been applied.
         }

@@ -6,10 +6,8 @@ using RaftSim.Simulation;
 
 namespace RaftSim.Testing;
 
-/// <summary>A leader job of the user.</summary>
-/// <param name="Create">Creates it for one leadership session.</param>
-/// <param name="IsExpected">Selects further exceptions that faults may cause.</param>
-internal sealed record JobCode(Func<FaultClient, ILeaderJob> Create, Func<Exception, bool>? IsExpected);
+/// <summary>Creates a leader job of the user, for one leadership session.</summary>
+internal delegate ILeaderJob JobCode(FaultClient client);
 
 /// <summary>The user's services and leader jobs in one run. A cluster hosts them anew at each start of a server.</summary>
 internal sealed class HostedCode(ScheduleRun run)
@@ -48,14 +46,7 @@ internal sealed class HostedCode(ScheduleRun run)
     private async Task RunAsync(JobCode job, IOperator server, Tenure tenure, CancellationToken token)
     {
         _callingJob.Value = job;
-        try
-        {
-            await job.Create(new(run.Operations.NextClientNumber(), server)).RunAsync(tenure, token).ConfigureAwait(false);
-        }
-        catch (Exception failure) when (!ClientCode.IsCausedByFaults(failure) && job.IsExpected?.Invoke(failure) != true)
-        {
-            Fail($"the leader job threw: {failure}");
-        }
+        await job(new(run.Operations.NextClientNumber(), server)).RunAsync(tenure, token).ConfigureAwait(false);
     }
 
     // Each command is an operation of its own, together with its retries in a session or with a key.

@@ -18,6 +18,9 @@ internal sealed partial class LeaderJobRunner(LeadershipSource source, ILogger l
     private readonly IOperator _server = source.Server;
     private readonly TimeProvider _time = source.Time;
 
+    /// <summary>Lets a test see the exception of each run that has failed.</summary>
+    public Action<Exception>? OnFailed { get; init; }
+
     /// <summary>Runs the job until the token is cancelled and the last run has returned.</summary>
     public async Task RunAsync(Func<Tenure, CancellationToken, Task> job, CancellationToken stopping)
     {
@@ -98,6 +101,7 @@ internal sealed partial class LeaderJobRunner(LeadershipSource source, ILogger l
         catch (Exception e)
         {
             Failed(logger, _server.Name, e);
+            OnFailed?.Invoke(e);
             return false;
         }
     }

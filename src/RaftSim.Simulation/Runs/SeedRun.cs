@@ -167,6 +167,7 @@ internal sealed class SeedRun
             // The result contains the violation.
         }
 
+        _world.Calls.RefusesServices = false;
         return _world.Result;
     }
 

@@ -47,6 +47,7 @@ internal sealed class SimEventLoop(World world)
         Rule.RequireNotNegative(limit, nameof(limit));
         long until = checked(world.Timeline.Now + limit.Nanos);
         ThrowIfViolated();
+        world.Scope?.Enter();
         _depth++;
         try
         {
@@ -322,9 +323,12 @@ internal sealed class SimEventLoop(World world)
                 return server.Apply!.FinishQuery(slot);
             }
 
-            return server.Apply!.Machine is IDiskStateMachine machine
-                ? world.StateDirectories.ExecuteOnDisk(server, machine)
-                : server.Apply.Execute();
+            return (server.Apply!.Machine, server.Services) switch
+            {
+                (IDiskStateMachine machine, _) => world.StateDirectories.ExecuteOnDisk(server, machine),
+                (_, { } services) => services.Execute(server.Apply),
+                _ => server.Apply.Execute(),
+            };
         }
         catch (Exception exception) when (exception is not (ViolationException or OutOfMemoryException))
         {

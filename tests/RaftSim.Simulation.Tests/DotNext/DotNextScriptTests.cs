@@ -192,6 +192,26 @@ public sealed class DotNextScriptTests
     }
 
     [Fact]
+    public void A_read_may_be_served_after_the_leader_that_confirmed_it_was_wiped()
+    {
+        SimWorld world = Settled(seed: 1);
+        int leader = world.Leader!.Value;
+        bool hasReplied = false;
+        world.Network.Rule = (_, _, sent) =>
+        {
+            hasReplied |= sent.Message.Body is ForwardedReply;
+            return sent.Message.Body is ForwardedReply ? Verdict.Delay(Duration.Milliseconds(50)) : Verdict.Keep;
+        };
+        SimRequest read = world.Request((leader + 1) % 3, new QueryRequest(default));
+        Assert.True(world.RunUntil(() => hasReplied, Duration.Seconds(1)));
+
+        world.Wipe(leader);
+        world.RunFor(Duration.Milliseconds(100));
+
+        Assert.IsType<QueryReply>(read.Reply);
+    }
+
+    [Fact]
     public void A_new_idle_cluster_has_applied_its_whole_log()
     {
         SimWorld world = Settled(seed: 1);

@@ -148,8 +148,8 @@ public sealed class OutboxTests
     private static FaultTest<OrderBook> TestOf(Action<IServiceCollection> services, SimEngine engine) =>
         new FaultTest<OrderBook>(static () => new()) { Target = FaultTarget.Simulated(engine), Print = static _ => { } }
             .WithServices(services)
-            .WithCommands(Gen.Choose(1, 500).Zip(Gen.Choose(1, 10_000), static (id, cents) => new Place(id, cents)))
-            .WithQueries(Gen.Choose(1, 500).Select(static id => new GetOrder(id)))
+            .WithCommands(Gen.Choose(1, 200).Zip(Gen.Choose(1, 10_000), static (id, cents) => new Place(id, cents)))
+            .WithQueries(Gen.Choose(1, 200).Select(static id => new GetOrder(id)))
             .WithEventually(static orders => orders.ById.Values.All(static order => order.Status != OrderStatus.Confirmed))
             .WithFinalCheck(static (orders, _) => Assert.DoesNotContain(
                 orders.ById.Values,

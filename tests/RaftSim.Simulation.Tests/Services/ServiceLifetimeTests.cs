@@ -1,8 +1,11 @@
+using System.Buffers;
 using System.Threading.Channels;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Polly;
 using RaftSim.Runtime;
 using RaftSim.Server;
+using RaftSim.Testing;
 using Shop;
 
 namespace RaftSim.Simulation.Tests.Services;
@@ -151,6 +154,56 @@ public sealed class ServiceLifetimeTests
         Assert.Contains(message, failure.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_exception_of_a_job_fails_the_world_unless_it_is_expected(bool isExpected)
+    {
+        SimWorld world = new(seed: 1, servers: 1, new()
+        {
+            Services = services => services.AddLeaderJob((_, _) =>
+            {
+                _seen.Add("run");
+                throw new KeyNotFoundException();
+            }),
+            IsExpectedInJob = exception => isExpected && exception is KeyNotFoundException,
+        });
+
+        Exception? failure = Record.Exception(() => world.RunFor(Duration.Seconds(5)));
+
+        Assert.Equal(isExpected ? 3 : 1, _seen.Count);
+        Assert.Equal(!isExpected, failure?.Message.Contains("the leader job threw", StringComparison.Ordinal) ?? false);
+    }
+
+    [Fact]
+    public void A_state_machine_can_signal_a_service_of_its_server()
+    {
+        SimWorld world = new(seed: 1, servers: 1, new()
+        {
+            StateMachine = static () => new SignallingMachine(),
+            Services = Worker.Of(async (provider, token) =>
+                _seen.Add(await provider.GetRequiredService<SignallingMachine>().Applied.Reader.ReadAsync(token))),
+        });
+        world.RunFor(Duration.Seconds(3));
+
+        world.Propose(0, "x"u8.ToArray());
+        world.RunFor(Duration.Seconds(1));
+
+        Assert.Equal(["applied"], _seen);
+    }
+
+    [Fact]
+    public async Task A_fault_test_names_the_service_that_ignores_its_cancellation()
+    {
+        FaultTest<OrderBook> test = new FaultTest<OrderBook>(static () => new())
+            .WithServices(Worker.WithTime(static (time, token) => Task.Delay(Timeout.InfiniteTimeSpan, time, token)))
+            .WithServices(static services => services.AddHostedService<DeafWorker>());
+
+        Exception failure = await Assert.ThrowsAsync<FaultTestException>(() => test.RunAsync(new(1, 1, [])));
+
+        Assert.Contains("healing: DeafWorker still runs 30 s after it was cancelled", failure.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_machine_without_power_refuses_no_connection()
     {
@@ -222,5 +275,21 @@ public sealed class ServiceLifetimeTests
         }));
         world.RunFor(Duration.Milliseconds(1_500));
         return world;
+    }
+
+    private sealed class DeafWorker : BackgroundService
+    {
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => new TaskCompletionSource().Task;
+    }
+
+    private sealed class SignallingMachine : SimpleStateMachine
+    {
+        public Channel<string> Applied { get; } = Channel.CreateUnbounded<string>();
+
+        public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => Applied.Writer.TryWrite("applied");
+
+        protected override void Save(IBufferWriter<byte> state) => state.Write([]);
+
+        protected override void Load(ReadOnlyMemory<byte> state) => Assert.True(state.IsEmpty);
     }
 }

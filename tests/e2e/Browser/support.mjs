@@ -51,6 +51,8 @@ const assertNone = (title, found) => assert.ok(found.length === 0, [`${title}:`,
 // Chromium itself reports each reply that is an error: a test that wants one names it in `expected`.
 export async function withPage(url, look, use, expected = /^$/) {
   const context = await browser.newContext(look);
+  // A limit only ends a test that hangs. On a busy machine, a page can take longer to load than Playwright's 30 s.
+  context.setDefaultTimeout(120_000);
   const problems = [];
   await context.route(address => /^(https?|wss?):$/.test(address.protocol) && address.hostname !== "127.0.0.1", route => {
     problems.push(`asks for ${route.request().url()}`);

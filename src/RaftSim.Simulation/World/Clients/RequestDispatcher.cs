@@ -59,7 +59,7 @@ internal sealed class RequestDispatcher(World world)
     /// <summary>Sends a request of the user's services, as it is.</summary>
     public void CallForServices(int server, ServerRequest request, Action<ServerReply> onReply)
     {
-        if (RefusesServices && request.IsWrite)
+        if (!world.IsUp(server) || (RefusesServices && request.IsWrite))
         {
             onReply(new ErrorReply(ServerErrorKind.NoLeader, "No cluster leader"));
             return;

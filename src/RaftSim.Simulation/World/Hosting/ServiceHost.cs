@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
@@ -26,6 +27,9 @@ internal sealed class ServiceHost(Action<IServiceCollection> addServices, Leader
 
     /// <summary>Gets what would end the application in production. It continues a sentence about a service.</summary>
     public required Action<string> Fail { get; init; }
+
+    /// <inheritdoc cref="SimOptions.IsExpectedInJob"/>
+    public required Func<Exception, bool>? IsExpectedInJob { get; init; }
 
     private bool IsStopping => _stopRequested.Task.IsCompleted;
 
@@ -57,26 +61,33 @@ internal sealed class ServiceHost(Action<IServiceCollection> addServices, Leader
         }
 
         await _stopRequested.Task.ConfigureAwait(false);
-        await StopAsync(host, workers, start).WaitAsync(_shutdownTimeout, leadership.Time, CancellationToken.None)
+        using CancellationTokenSource timeout = new();
+        Task stop = StopAsync(host, workers, start, timeout.Token);
+        await stop.WaitAsync(_shutdownTimeout, leadership.Time, CancellationToken.None)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return Array.Find(workers, static worker => worker.ExecuteTask is { IsCompleted: false }) is { } running
-            ? $"{NameOf(running)} still runs {_shutdownTimeout.TotalSeconds} s after it was cancelled. "
-                + "Pass its token to every wait"
-            : null;
+        string? lingering = stop.IsCompleted ? null : DescribeLingering(workers);
+        if (workers.Select(static worker => worker.ExecuteTask).Append(stop)
+            .SelectMany(static task => task?.Exception?.Flatten().InnerExceptions ?? [])
+            .FirstOrDefault(static exception => !exception.IsCausedByFaults()) is { } failure)
+        {
+            Fail($"threw while it stopped: {failure}");
+        }
+
+        await timeout.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return lingering;
     }
 
     private static string NameOf(BackgroundService worker) =>
         worker is LeaderJobService ? "the leader job" : worker.GetType().Name;
 
     // As in production, the jobs return first.
-    private static async Task StopAsync(IHost host, BackgroundService[] workers, Task start)
+    private static async Task StopAsync(IHost host, BackgroundService[] workers, Task start, CancellationToken timeout)
     {
-        await Task.WhenAll(workers.OfType<LeaderJobService>().Select(static job => job.StopAsync(CancellationToken.None)))
-            .ConfigureAwait(false);
+        await using ConfiguredAsyncDisposable disposal = ((IAsyncDisposable)host).ConfigureAwait(false);
+        await Task.WhenAll(workers.OfType<LeaderJobService>().Select(job => job.StopAsync(timeout))).ConfigureAwait(false);
         host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
         await start.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await host.StopAsync(CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await ((IAsyncDisposable)host).DisposeAsync().ConfigureAwait(false);
+        await host.StopAsync(timeout).ConfigureAwait(false);
     }
 
     private static void RemoveImplementation<T>(IServiceCollection services)
@@ -88,6 +99,26 @@ internal sealed class ServiceHost(Action<IServiceCollection> addServices, Leader
 
         static bool IsImplementation(ServiceDescriptor service) =>
             !service.IsKeyedService && service.ImplementationType == typeof(T);
+    }
+
+    // The host stops its services one after the other, the last one first.
+    private string DescribeLingering(BackgroundService[] workers)
+    {
+        BackgroundService[] running = Array.FindAll(workers, static worker => worker.ExecuteTask is { IsCompleted: false });
+        BackgroundService? first = running.OfType<LeaderJobService>().FirstOrDefault() ?? running.LastOrDefault();
+        string sentence = $"{(first is null ? "the stop or the disposal of a service" : NameOf(first))} still runs "
+            + $"{_shutdownTimeout.TotalSeconds} s after it was cancelled. Pass its token to every wait";
+        Log(sentence);
+        return sentence;
+    }
+
+    private void FailUnlessExpected(Exception failure)
+    {
+        if (!failure.IsCausedByFaults() && IsExpectedInJob?.Invoke(failure) != true)
+        {
+            Fail($"has failed, because the leader job threw: {failure}\nIf the job is meant to be restarted after that, select "
+                + $"the exception with isExpected, or in a world with {nameof(SimOptions.IsExpectedInJob)}");
+        }
     }
 
     private void FailUnlessStopping(BackgroundService[] workers)
@@ -132,22 +163,30 @@ internal sealed class ServiceHost(Action<IServiceCollection> addServices, Leader
     {
         RemoveImplementation<RaftServerService>(services);
         services.RemoveAll<IConfigureOptions<RaftServerOptions>>().RemoveAll<IValidateOptions<RaftServerOptions>>();
+        services.Configure<RaftServerOptions>(options => options.Name = leadership.Server.Name);
         services.RemoveAll<ServerHost>().AddSingleton<ServerHost>(static _ => throw new NotSupportedException(
             "a test has no ServerHost for its services: inject IOperator or a client instead, or use AddLeaderJob"));
         services.RemoveAll<IOperator>().AddSingleton(leadership.Server);
         services.AddSingleton(provider =>
-            new LeaderJobRunner(leadership, provider.GetRequiredService<ILoggerFactory>().CreateLogger("RaftSim")));
+            new LeaderJobRunner(leadership, provider.GetRequiredService<ILoggerFactory>().CreateLogger("RaftSim"))
+            {
+                OnFailed = FailUnlessExpected,
+            });
         RaftServerExtensions.AddClients(services);
     }
 
     // After an upgrade to another class, the registered class still gives the clients their types.
     private void ReplaceStateMachine(IServiceCollection services)
     {
-        services.RemoveAll(machine.GetType()).AddSingleton(machine.GetType(), machine);
-        if (!services.Any(service => service.ServiceType is { IsClass: true } type && type != machine.GetType()
-            && type.IsAssignableTo(typeof(IStateMachine))))
+        Type[] classes =
+        [
+            .. services.Select(static service => service.ServiceType)
+                .Where(static type => type.IsClass && type.IsAssignableTo(typeof(IStateMachine))),
+        ];
+        Type[] replaced = classes.All(type => type.IsInstanceOfType(machine)) ? [.. classes, typeof(IStateMachine)] : [];
+        foreach (Type type in replaced.Append(machine.GetType()))
         {
-            services.RemoveAll<IStateMachine>().AddSingleton(machine);
+            services.RemoveAll(type).AddSingleton(type, machine);
         }
 
         if (machine is SimpleStateMachine { TypedSerializer: { } serializer })

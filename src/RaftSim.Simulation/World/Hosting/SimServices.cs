@@ -29,6 +29,7 @@ internal sealed class SimServices
         LeadershipSource leadership = new(_connection, RequestSession, () => Process.Now, Process.Time);
         _host = new(world.Options.Services!, leadership, server.Apply!.Machine)
         {
+            IsExpectedInJob = world.Options.IsExpectedInJob,
             Log = line => world.LogForServices(server, line),
             Fail = problem => Process.Fail(ServiceHost.ServicesRun, problem),
         };
@@ -41,6 +42,13 @@ internal sealed class SimServices
     public string? Lingering { get; private set; }
 
     private bool IsServerUp => _server.IsUp && _server.Incarnation == _incarnation;
+
+    /// <summary>Runs the state machine in this process, because it may signal a service.</summary>
+    public IReadOnlyList<ServerInput> Execute(SimApplyStage stage)
+    {
+        using SimProcess.Scope scope = Process.Enter();
+        return stage.Execute();
+    }
 
     /// <summary>Cancels the services, and calls an action when they have ended, unless the server has stopped by then.</summary>
     public void Stop(Action? ended = null)

@@ -37,6 +37,7 @@ internal sealed class SimProcess
     private readonly Queue<Action> _deferred = new();
     private readonly List<object> _paused = [];
     private ulong _draws;
+    private bool _isCallingSimulator;
 
     private SimProcess(World world, SimServer? server, string name, Draw draw, bool runsUserCode)
     {
@@ -263,10 +264,19 @@ internal sealed class SimProcess
             _world.Loop.ThrowIfFailing();
         }
 
+        // A request may make the server's loop enter and leave the services, and their next request must wait for that loop.
+        if (RunsUserCode && _isCallingSimulator)
+        {
+            return;
+        }
+
+        _isCallingSimulator = true;
         while (_deferred.TryDequeue(out Action? action))
         {
             action();
         }
+
+        _isCallingSimulator = false;
     }
 
     /// <summary>The time in which a thread runs the code of a process.</summary>

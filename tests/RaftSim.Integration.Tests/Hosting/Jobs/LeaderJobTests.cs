@@ -142,7 +142,8 @@ public sealed class LeaderJobTests
     public async Task A_pause_is_noticed_without_a_timer()
     {
         FrozenTimers time = new();
-        await using LeadershipSessionHolder holder = new(new MonotonicClock(time), time, static e => Assert.Fail(e.Message));
+        MonotonicClock clock = new(time);
+        await using LeadershipSessionHolder holder = new(() => clock.Now, time, static e => Assert.Fail(e.Message));
         holder.Begin(7, new MonoTime(1_000));
         Assert.True(holder.Revalidate());
         time.Nanos = 1_000;
