@@ -4,7 +4,7 @@ namespace Shop;
 public sealed class FakeProvider(TimeProvider time, Random random) : IPaymentProvider
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, int> _chargedOrders = [];
+    private readonly Dictionary<string, int> _chargedOrders = new(StringComparer.Ordinal);
 
     public int ChargesOf(Order order)
     {

@@ -44,10 +44,14 @@ internal sealed class TypedCodec<TCommand, TCommandResult, TQuery, TQueryResult>
     public bool CanRead(ClientRequest operation) => Try(() => ReadRequest(operation.Payload, operation.IsQuery)) is not null;
 
     /// <summary>Reads the result of a request. That of an <see cref="IQuery"/> has the type that it declares.</summary>
+    /// <typeparam name="TRequest">The command or query.</typeparam>
+    /// <typeparam name="TResult">The state machine's type for its result.</typeparam>
     public TResult ReadResult<TRequest, TResult>(TRequest request, ReadOnlyMemory<byte> result) =>
         request is IQuery ? serializer.ReadResultOf<TRequest, TResult>(request, result) : serializer.Read<TResult>(result);
 
     /// <summary>Writes what <see cref="ReadResult"/> reads.</summary>
+    /// <typeparam name="TRequest">The command or query.</typeparam>
+    /// <typeparam name="TResult">The state machine's type for its result.</typeparam>
     public byte[] ResultToBytes<TRequest, TResult>(TRequest request, TResult result)
     {
         ArrayBufferWriter<byte> bytes = new();

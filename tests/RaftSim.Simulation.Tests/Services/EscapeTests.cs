@@ -76,14 +76,14 @@ public sealed class EscapeTests
     [Fact]
     public void The_seed_is_on_the_stack_of_Apply()
     {
-        StackMachine machine = new();
-        SimWorld world = new(seed: 4711, servers: 1, new() { StateMachine = () => new StackMachine { Observer = machine } });
+        List<string> stacks = [];
+        SimWorld world = new(seed: 4711, servers: 1, new() { StateMachine = () => new StackMachine { Stacks = stacks } });
         world.RunUntil(() => world.Leader is not null, Duration.Seconds(10));
         world.Propose(0, "add"u8.ToArray());
 
         world.RunFor(Duration.Seconds(1));
 
-        Assert.Contains("RaftSim_simulates_seed_4711", machine.Stack, StringComparison.Ordinal);
+        Assert.Contains("RaftSim_simulates_seed_4711", stacks[0], StringComparison.Ordinal);
     }
 
     private static async Task AssertFailsAsync(string message, Func<FaultClient, Task> code)
@@ -111,12 +111,9 @@ public sealed class EscapeTests
 
     private class StackMachine : SimpleStateMachine
     {
-        public StackMachine? Observer { get; init; }
+        public List<string>? Stacks { get; init; }
 
-        public string Stack { get; private set; } = "";
-
-        public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result) =>
-            Observer?.Stack += Environment.StackTrace;
+        public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => Stacks?.Add(Environment.StackTrace);
 
         protected override void Save(IBufferWriter<byte> state) => state.Write([]);
 

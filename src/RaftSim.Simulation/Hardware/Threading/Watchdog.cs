@@ -1,11 +1,13 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime;
 using ThreadState = System.Threading.ThreadState;
 
 namespace RaftSim.Simulation;
 
 /// <summary>Aborts a call of the user's code that blocks the simulator's thread or never returns. Each thread has one.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "Its source of cancellation has no timer, and another thread may use it.")]
 internal sealed class Watchdog
 {
     // It counts its looks instead of the time, so that a pause of the whole program is no hang.
