@@ -58,7 +58,7 @@ public sealed class LayeringTests
 
     [Theory]
     [InlineData("RaftSim.Simulation", "RaftSim.Core", "")]
-    [InlineData("RaftSim.Simulation", "RaftSim.Runtime", "RaftSim.Simulation -> RaftSim.Runtime")]
+    [InlineData("RaftSim.Simulation", "RaftSim.DotNext", "RaftSim.Simulation -> RaftSim.DotNext")]
     [InlineData("RaftSim.Core", "RaftSim.Http", "RaftSim.Core -> RaftSim.Http")]
     [InlineData("RaftSim.FaultTesting", "RaftSim.Simulation.DotNext", "RaftSim.FaultTesting -> RaftSim.Simulation.DotNext")]
     [InlineData("RaftSim.Gadget", "RaftSim.Core", "RaftSim.Gadget has no rule")]

@@ -15,5 +15,5 @@ internal static class SimulatedThreading
 
     /// <summary>Returns whether a type of the simulator is declared in those files.</summary>
     public static bool Declares(Type type) =>
-        type.DeclaringType is { } outer ? Declares(outer) : _types.Contains(type.Name, StringComparer.Ordinal);
+        type.DeclaringType is { } outer ? Declares(outer) : _types.Contains(type.Name.Split('`')[0], StringComparer.Ordinal);
 }

@@ -25,7 +25,8 @@ internal static partial class SourceRules
         Where(file, lines, VacuousAssertion().IsMatch);
 
     /// <summary>Finds randomness that does not come from a printed seed.</summary>
-    public static IEnumerable<string> Unseeded(string file, string[] lines) => Where(file, lines, Seedless().IsMatch);
+    public static IEnumerable<string> Unseeded(string file, string[] lines) =>
+        Where(file, lines, line => !IsComment(line) && Seedless().IsMatch(line));
 
     /// <summary>Finds floating-point numbers outside comments, because measurements use whole numbers.</summary>
     public static IEnumerable<string> FloatingPoint(string file, string[] lines) =>
@@ -115,7 +116,7 @@ internal static partial class SourceRules
     [GeneratedRegex(@"\.(Bits\(\d|At\(\d+\)|(Below|PerMille|Between|Around)\(\d+,)")]
     private static partial Regex UnnamedKey();
 
-    [GeneratedRegex(@"\bUnsafeAccessor(Type)?\(|\bNonPublic|\b(DynamicMethod|GetUninitializedObject|GetRuntime[A-Z]\w+s)\b")]
+    [GeneratedRegex(@"\bUnsafeAccessor(Type)?\(|\bNonPublic|\b(skipVisibility|GetUninitializedObject|GetRuntime[A-Z]\w+s)\b")]
     private static partial Regex PrivateMemberUse();
 
     [GeneratedRegex(@"(?<![\w.])/(home|work|root|Users)/\w|\b[A-Z]:\\+Users\b")]

@@ -51,9 +51,11 @@ public sealed class TidySignatureTests
     // other assemblies. Users derive only from the classes listed here.
     [Fact]
     public void Public_classes_are_sealed_or_closed() => Assert.Equal(
-        [typeof(RaftSerializer).FullName!, typeof(SimpleStateMachine).FullName!, typeof(TypedStateMachine<,,,,>).FullName!],
-        SignatureRules.InheritableClasses(
-        _simulation.Prepend(_core).SelectMany(SignatureRules.HandWritten)));
+        [
+            typeof(RaftSerializer).FullName!, typeof(SimpleStateMachine).FullName!, typeof(TypedStateMachine<,,,>).FullName!,
+            typeof(TypedStateMachine<,,,,>).FullName!,
+        ],
+        SignatureRules.InheritableClasses(_simulation.Prepend(_core).SelectMany(SignatureRules.HandWritten)));
 
     // These assemblies are parts of the tool, and no packages.
     [Theory]

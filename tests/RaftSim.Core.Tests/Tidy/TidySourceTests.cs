@@ -20,6 +20,13 @@ public sealed class TidySourceTests
     private static readonly string[] _simulation =
         ["src/RaftSim.Simulation", "src/RaftSim.Simulation.DotNext", "src/RaftSim.Verification", "src/RaftSim.WhatIf"];
 
+    // These files play a user's code in a simulated process, where a delay is virtual or refused, and Random.Shared is seeded.
+    private static readonly string[] _userCode =
+    [
+        "tests/RaftSim.Simulation.Tests/Services/EscapeTests.cs", "tests/RaftSim.Simulation.Tests/Services/FlawedOutbox.cs",
+        "tests/RaftSim.Simulation.Tests/Services/ServiceLifetimeTests.cs",
+    ];
+
     // Lines are short enough for a review with two versions side by side.
     [Fact]
     public void No_line_is_too_long() => AssertRule(SourceRules.LongLines, _everything);
@@ -28,7 +35,7 @@ public sealed class TidySourceTests
     public void The_sources_have_no_todo_markers() => AssertRule(SourceRules.TodoMarkers, "src", "benchmarks");
 
     [Fact]
-    public void No_test_sleeps_or_is_skipped() => AssertRule(SourceRules.Sleeps, "tests");
+    public void No_test_sleeps_or_is_skipped() => AssertRule(SourceRules.Sleeps, SourceTree.Files("tests").Except(_userCode));
 
     // Use AssertEach, or AssertEachIfAny where the sequence may be empty.
     [Fact]
@@ -37,7 +44,7 @@ public sealed class TidySourceTests
         SourceTree.Files("tests").Where(file => file != "tests/RaftSim.TestUtilities/SequenceAssertions.cs"));
 
     [Fact]
-    public void All_randomness_is_seeded() => AssertRule(SourceRules.Unseeded, _everything);
+    public void All_randomness_is_seeded() => AssertRule(SourceRules.Unseeded, SourceTree.Files(_everything).Except(_userCode));
 
     [Fact]
     public void Core_and_Simulation_use_no_floating_point() => AssertRule(

@@ -47,7 +47,7 @@ public sealed class DotNextFaultTests
                 inputs.Add(input.Kind == ServerInputKind.Received ? input.Envelope.Message.Raft.Kind : default);
 
             // Leader churn replaces entries. It may also leave no leader whose appends the first triggered fault can follow.
-            FaultKind other = seed % 2 == 0 ? FaultKind.TightSpot : FaultKind.Relay;
+            FaultKind other = (seed % 3) switch { 0 => FaultKind.TightSpot, 1 => FaultKind.Relay, _ => FaultKind.Remove };
             SimulationResult result = world.WithFaults(FaultPlan.Of(FaultKind.Ambush, other)).Run(Duration.Seconds(40));
             Assert.True(result.Violation is null or { Checker: "never-struck" }, result.ToString());
         }
