@@ -104,6 +104,7 @@ public sealed class LostWriteTests
         {
             cluster.Link(1, 3).Break();
             await cluster[1].ElectAsync();
+            await cluster[2].WaitForCommitAsync(cluster[1].LastIndex);
             await cluster[2].StallDiskAsync();
             await cluster[1].WriteAsync(Lost);
 

@@ -92,6 +92,7 @@ internal sealed class UnguardedServer : IConnectionFactory, IAsyncDisposable
     public Task WaitForCommitAsync(long index) => Wait.UntilAsync(() => _log.LastCommittedEntryIndex >= index);
 
     /// <summary>Syncs all entries, and then keeps the log from syncing or compacting.</summary>
+    /// <remarks>No commit may be waiting for a sync: a second waiter makes DotNext's log end the process.</remarks>
     public async Task StallDiskAsync()
     {
         await _log.FlushAsync().DefaultTimeout();
