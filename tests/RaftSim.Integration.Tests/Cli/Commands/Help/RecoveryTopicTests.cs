@@ -62,11 +62,11 @@ public sealed partial class RecoveryTopicTests
     [InlineData("two-clusters", "Before you start,Start the stopped voters,Save both sides,Find the intact servers,"
         + "Find the longest log,Recover one server,Let the servers rejoin,Read an archive,Restore an archive")]
     [InlineData("copied-directory", "Before you start,Save both sides,Let the servers rejoin")]
-    [InlineData("replaced-writes",
-        "Before you start,Find the longest log,Recover one server,Let the servers rejoin,Read an archive,Restore an archive")]
+    [InlineData("replaced-writes", "Before you start,Let the servers rejoin,Read an archive,Restore an archive")]
     [InlineData("lost-quorum", "Before you start,Start the stopped voters,Count the lost voters,Find the intact servers,"
         + "Find the longest log,Recover one server,Let the servers rejoin,Replace the cluster,Restore an archive")]
-    [InlineData("missing-data", "Before you start,Let the servers rejoin,Replace the cluster,Restore an archive")]
+    [InlineData("missing-data",
+        "Before you start,Find the longest log,Let the servers rejoin,Replace the cluster,Restore an archive")]
     [InlineData("unusable-data", "Before you start,Start the stopped voters,Let the servers rejoin")]
     [InlineData("poison-command", "Before you start")]
     [InlineData("divergence", "Before you start")]
@@ -106,9 +106,10 @@ public sealed partial class RecoveryTopicTests
         + $"9. .*`Healthy`.*{Voters}.*save -stale.*{Rejoin}")]
     [InlineData("copied-directory", "1. Save both sides.* 2. .*save-from-copy.* 3. Choose .* its leader accepts.* 4. Stop .* "
         + $"5. .* Its own `--name`.* 6. Let the server rejoin.* 7. .*`Healthy`.*save -stale.*{Rejoin}")]
-    [InlineData("replaced-writes", "1. Stop .* keep its data directory.* 2. .*save-from-copy.* 4. .* If it has no leader, and "
-        + "step 3 lets you bring back no further voter, go to step 5.* 5. .* Save .* 6. .* Recover one server.* "
-        + $"7. Let the servers rejoin.* 8. .*`Healthy`.* with only its own .*{Rejoin}")]
+    [InlineData("replaced-writes", "1. Stop .* keep its data directory.* 2. .*save-from-copy.* 3. .*lost-quorum.* "
+        + $"4. .*snapshot save.*snapshot restore.* 5. Let the servers rejoin.* 6. .*`Healthy`.*{Rejoin}")]
+    [InlineData("hung-command", "1. .* Otherwise do not skip.* 2. .* first hung at a start.* so do not skip.* "
+        + "3. Stop all servers.* 4. .*storage inspect.* 5. .*`SkipCommands`.* 6. .*`Healthy`")]
     [InlineData("lost-quorum", "1. Start the stopped voters .see below. that have their data.* 2. .* If there is a leader, you "
         + "need no recovery.* 3. .* Continue only if at least half of the voters .* 4. Stop all .* 5. Find the intact servers.* "
         + "longest log .* among them. Only if no server is intact, replace the cluster.* 6. Recover .* 7. Let the servers "
