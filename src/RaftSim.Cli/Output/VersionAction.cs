@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
+using System.Runtime.InteropServices;
 using RaftSim.Cli.Processes;
 
 namespace RaftSim.Cli.Output;
@@ -13,7 +14,11 @@ internal sealed class VersionAction : SynchronousCommandLineAction
     /// <inheritdoc/>
     public override int Invoke(ParseResult parseResult)
     {
-        parseResult.InvocationConfiguration.Output.WriteLine(ProgramInfo.Version);
+        TextWriter output = parseResult.InvocationConfiguration.Output;
+        output.WriteLine(ProgramInfo.Version);
+
+        // The native file contains its runtime, so only the program can tell which security fixes of .NET it has.
+        output.WriteLine(RuntimeInformation.FrameworkDescription);
         return 0;
     }
 }

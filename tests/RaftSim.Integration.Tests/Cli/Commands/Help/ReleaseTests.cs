@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using RaftSim.Cli;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
@@ -16,13 +17,14 @@ public sealed class ReleaseTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public async Task The_version_names_the_commit()
+    public async Task The_version_names_the_commit_and_the_runtime()
     {
         bool isClone = Path.Exists(Path.Combine(AppContext.BaseDirectory, "../../../../../.git"));
+        string runtime = Regex.Escape($".NET {Environment.Version.ToString(3)}");
 
         (string output, _) = await InProcess.EndAsync(0, _directory.Path, null, "--version");
 
-        Assert.Matches($@"^{_version}(\+[0-9a-f]{{40,}}){(isClone ? "" : "?")}\n$", output);
+        Assert.Matches($@"^{_version}(\+[0-9a-f]{{40,}}){(isClone ? "" : "?")}\n{runtime}\S*\n$", output);
     }
 
     // Servers report the version of their package, by which autopilot recognizes an upgrade.
