@@ -28,8 +28,8 @@ internal static class AutopilotCommand
     private static Command Evaluate(Terminal terminal)
     {
         const string Description = "Evaluates autopilot's rules: reads and writes one JSON object per line.\n\n"
-            + "An invalid line produces {\"error\":...}, and the exit code is then 1. docs/reference/CLI.md describes the "
-            + "input and output.\n\n"
+            + "An invalid line produces {\"error\":...}, and the exit code is then 1. tests/data/Vectors/README.md "
+            + "describes the input and output.\n\n"
             + "Example:\n"
             + "  echo '{\"voters\":5,\"healthy_voters\":4}' | raftsim autopilot evaluate --table failure-tolerance\n"
             + "  {\"failure_tolerance\":1,\"quorum\":3}";
