@@ -22,9 +22,10 @@ public sealed class SettingsPageTests
         [glossary](../guides/CONCEPTS.md#glossary) explains the terms.
 
         * **C# property.** A property belongs to `RaftServerOptions`, unless the column names another type.
-        * **Defaults.** The column has the defaults of the commands. In your own program, `FormationDelay` is 0 by default. That
-          0 stands for three times `AnnounceInterval` if the server may form a cluster and has `Join`, or has a data directory
-          and a fixed address.
+        * **Defaults.** The column has the defaults of the commands. These differ in your own program:
+          * `Bind` comes from the server's entry in `Peers`. Without such an entry, it is a free port on 127.0.0.1.
+          * `FormationDelay` is 0, which lets the server choose. A server with a data directory and a fixed port then listens for
+            three times `AnnounceInterval`. An `Ephemeral` server does so only if it has `Join` and several `Peers`.
         * **Engines.** The [engine](../guides/PRODUCTION.md#engines) `dotnext` does not support every setting. If it refuses a
           setting, the server does not start. If it ignores a setting, the server logs a warning. Neither happens while the
           setting has its default value.
