@@ -35,6 +35,7 @@ internal static class HeapHeadroom
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         return GC.GetGCMemoryInfo().TotalCommittedBytes > usable
             ? FormattableString.Invariant($"it does not fit beside the present state into the heap limit of {limit >> 20} MiB")
+                + ": give the servers more memory"
             : null;
     }
 }

@@ -8,7 +8,7 @@ namespace RaftSim.Client.Tls;
 
 /// <summary>
 /// Reads a whole file or stream into memory, up to a limit. It counts the bytes that it reads, because a device or a pipe has
-/// no length, and may have no end. docs/reference/LIMITS.md states the limits.
+/// no length, and may have no end. The error for larger input names the limit.
 /// </summary>
 internal static class SizeLimitedInput
 {
