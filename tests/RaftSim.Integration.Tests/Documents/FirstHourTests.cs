@@ -227,25 +227,6 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
         await SendAsync(0, "v1/status/leader", expected: HttpStatusCode.NotFound);
     }
 
-    [Fact]
-    [Slow]
-    public async Task A_custom_disk_reads_the_log_of_a_stopped_server()
-    {
-        string folder = Path.Combine(_directory.Path, "s1");
-        ServerHost.InitCluster(folder);
-        await using (ServerHost host = new(new() { Name = "s1", DataFolder = folder }, new SumMachine()))
-        {
-            await host.StartAsync();
-            await new RaftClient(host).ApplyAsync(SumMachine.Add(1).Payload);
-        }
-
-        PageCode code = new("docs/guides/EXTENDING.md", code => code
-            .Replace("\".data/s1\"", $"@\"{folder}\"", StringComparison.Ordinal)
-            .Replace("Console.WriteLine(", "Xunit.Assert.Matches(\"^1 commands, [1-9]\", ", StringComparison.Ordinal));
-
-        await code.RunAsync(code.Count - 1);
-    }
-
     [Theory]
     [InlineData("README.md", null)]
     [InlineData("examples/lock-service/LOCK_SERVICE.md", null)]

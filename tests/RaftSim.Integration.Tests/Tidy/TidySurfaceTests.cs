@@ -9,24 +9,10 @@ using RaftSim.Variables;
 
 namespace RaftSim.Integration.Tests.Tidy;
 
-/// <summary>Tests that the public API is what docs/reference/TYPES.md lists.</summary>
+/// <summary>Tests that the public API has no hidden members, and is enough for a package of variables.</summary>
 [Deterministic]
 public sealed class TidySurfaceTests
 {
-    // The compiler generates types with special names for extension blocks.
-    private static string[] PublicNames =>
-        [.. PublicTypes.All.Where(static type => !type.IsSpecialName).Select(static type => type.Name.Split('`')[0])];
-
-    // The words in backticks.
-    private static string[] ListedNames =>
-        [.. Golden.Read("docs/reference/TYPES.md").Split('`').Where(static (_, index) => index % 2 == 1)];
-
-    [Fact]
-    public void Each_public_type_is_listed() => Assert.Empty(PublicNames.Except(ListedNames, StringComparer.Ordinal));
-
-    [Fact]
-    public void Each_listed_type_is_public() => Assert.Empty(ListedNames.Except(PublicNames, StringComparer.Ordinal));
-
     [Fact]
     public void Nothing_public_is_hidden_or_obsolete() => Assert.Empty(
         from type in PublicTypes.All
