@@ -1,7 +1,8 @@
--- For wrk. The arguments are the method, a path with %07d for a variable's number, the number of variables, and for a put the
--- bytes of its value. Each request goes to a random variable. With the further argument "fill", each is written in turn instead.
+-- For wrk. The arguments are a file with the tokens that requests use in turn, which may be empty, the method, a path with %07d
+-- for a variable's number, the number of variables, and for a put the bytes of its value. Each request goes to a random variable.
+-- With the further argument "fill", each is written in turn instead.
 local STAMP = string.rep("#", 16)
-local template, variables, fills
+local templates, variables, fills = {}
 local sent = 0
 
 -- Nomad ignores a write that changes nothing, so each value begins with a stamp that no earlier one had.
@@ -25,16 +26,24 @@ local function end_when_filled()
 end
 
 function init(args)
-  variables = tonumber(args[3])
-  fills = args[5] == "fill"
-  local body = args[4] and '{"Items":{"value":"' .. STAMP .. string.rep("x", args[4] - #STAMP) .. '"}}'
-  template = wrk.format(args[1], args[2], nil, body):gsub(STAMP, "%%016.0f")
+  variables = tonumber(args[4])
+  fills = args[6] == "fill"
+  local body = args[5] and '{"Items":{"value":"' .. STAMP .. string.rep("x", args[5] - #STAMP) .. '"}}'
+  local function add_template()
+    templates[#templates + 1] = wrk.format(args[2], args[3], nil, body):gsub(STAMP, "%%016.0f")
+  end
+  for token in io.lines(args[1]) do
+    wrk.headers["X-Nomad-Token"] = token
+    add_template()
+  end
+  if #templates == 0 then add_template() end
   -- A handler of responses slows wrk down, so a measurement has none.
   response = fills and end_when_filled() or nil
 end
 
 function request()
   sent = sent + 1
+  local template = templates[sent % #templates + 1]
   return string.format(template, fills and sent % variables + 1 or math.random(variables), first_stamp + sent)
 end
 

@@ -6,11 +6,12 @@ import shutil
 import sys
 import tempfile
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from clusters import MANAGEMENT, POLL_SECONDS, Cluster, NomadCluster, RaftSimCluster, Server
+from clusters import MANAGEMENT, POLL_SECONDS, Answer, Cluster, NomadCluster, RaftSimCluster, Server
 from network import Network
 
 ENGINES = ("builtin", "dotnext")
@@ -19,14 +20,8 @@ NAMES = ("ada", "bob", "cyd", "dan", "eve")
 # Under load, a follower trails by more than the default of 250 entries, and the health would then have the status 429.
 TRAILING_LOGS_MAX = 1_000_000
 
-RULES = """
-namespace "default" {
-  variables {
-    path "app/*" { capabilities = ["read", "write", "list"] }
-  }
-}
-operator { policy = "read" }
-"""
+# The requests that create tokens at the same time.
+TOKEN_WRITERS = 16
 
 
 @dataclass(frozen=True)
@@ -44,21 +39,43 @@ class Setup:
     # The seconds in which a new server of RaftSim listens for a former cluster only make a race longer.
     has_formation_delay: bool = False
 
+    # The role of the server that gets the load.
+    target: str = "leader"
+
+    # The number of tokens, which requests use in turn, and of the rules for paths in their policy.
+    tokens: int = 1
+    rules: int = 1
+
+
+def policy_of(rules: int) -> str:
+    """Returns a policy whose last rule is for the variables of the race."""
+    paths = [*(f"team{number}/*" for number in range(1, rules)), "app/*"]
+    blocks = "".join(f'path "{path}" {{ capabilities = ["read", "write", "list"] }}\n' for path in paths)
+    return f'namespace "default" {{\nvariables {{\n{blocks}}}\n}}\noperator {{ policy = "read" }}\n'
+
 
 class Contestant(Cluster):
-    """A cluster with a title for the tables. With certificates, its callers send a token that has a policy."""
+    """A cluster with a title for the tables. With certificates, its callers send tokens that have a policy."""
     has_jit = False
 
     def __init__(self, title: str, setup: Setup, folder: Path) -> None:
         Cluster.__init__(self, title, folder / title, setup.nomad, setup.certificates)
         self.title, self.setup = title, setup
         self.servers += [Server(name) for name in NAMES[len(self.servers):setup.servers]]
-        self.token: str | None = None
+        self.tokens: list[str] = []
         self.network: Network | None = None
 
     @property
     def leader(self) -> Server:
         return self.roles["leader"]
+
+    @property
+    def target(self) -> Server:
+        return self.roles[self.setup.target]
+
+    @property
+    def token_file(self) -> Path:
+        return self.folder / "tokens"
 
     def start_server(self, server: Server, launcher: tuple[str, ...] = ()) -> None:
         super().start_server(server, self.network.launcher_of(server) if self.network else launcher)
@@ -73,7 +90,8 @@ class Contestant(Cluster):
         self.settle()
         self.wait_until("the first write", lambda: self.send(self.leader, *self.write_of("first")).status == "200")
         if self.certificates:
-            self.token = self._create_token()
+            self.tokens = self._create_tokens()
+        self.token_file.write_text("".join(f"{token}\n" for token in self.tokens))
 
     def discard(self) -> None:
         """Kills the servers and deletes their data."""
@@ -88,11 +106,17 @@ class Contestant(Cluster):
         self.send(first, "POST", "/v1/acl/bootstrap", json.dumps({"BootstrapSecret": MANAGEMENT}), seconds=POLL_SECONDS)
         return bool(self.read(first, "/v1/acl/tokens"))
 
-    def _create_token(self) -> str:
-        policy = self.send(self.leader, "PUT", "/v1/acl/policy/race", json.dumps({"Name": "race", "Rules": RULES}))
-        token = self.send(self.leader, "PUT", "/v1/acl/token", json.dumps({"Type": "client", "Policies": ["race"]}))
-        assert policy.status == token.status == "200", (policy, token)
-        return token.json()["SecretID"]
+    def _create_tokens(self) -> list[str]:
+        def write(path: str, body: dict[str, object]) -> Answer:
+            answer = self.send(self.leader, "PUT", path, json.dumps(body))
+            assert answer.status == "200", answer
+            return answer
+
+        write("/v1/acl/policy/race", {"Name": "race", "Rules": policy_of(self.setup.rules)})
+        with ThreadPoolExecutor(TOKEN_WRITERS) as pool:
+            return list(pool.map(
+                lambda _: write("/v1/acl/token", {"Type": "client", "Policies": ["race"]}).json()["SecretID"],
+                range(self.setup.tokens)))
 
 
 def replaced(text: str, replacements: dict[str, str]) -> str:

@@ -1,4 +1,4 @@
-"""Sends requests to a cluster's leader with wrk."""
+"""Sends requests to a server of a cluster with wrk."""
 from __future__ import annotations
 
 import subprocess
@@ -26,6 +26,7 @@ FILL_SECONDS_MAX = 3600
 class Request(NamedTuple):
     method: str
     path: str
+    headers: tuple[str, ...] = ()
 
 
 PUT = Request("PUT", VARIABLE)
@@ -70,6 +71,7 @@ class Workload:
         cluster.settle()
         return subprocess.check_output([
             "wrk", "-t1", f"-c{callers}", f"-d{seconds}", "--timeout", "60", "-s", Path(__file__).with_name("callers.lua"),
-            *(["-H", f"X-Nomad-Token: {cluster.token}"] if cluster.token else []),
-            f"http{'s' if cluster.certificates else ''}://{cluster.leader.host}:{cluster.leader.http}", "--",
-            *request, str(self.variables), *([str(self.value_bytes)] if request == PUT else []), *more], text=True)
+            *(word for header in request.headers for word in ("-H", header)),
+            f"http{'s' if cluster.certificates else ''}://{cluster.target.host}:{cluster.target.http}", "--",
+            cluster.token_file, request.method, request.path, str(self.variables),
+            *([str(self.value_bytes)] if request == PUT else []), *more], text=True)

@@ -16,6 +16,7 @@ from turns import median_ratio, print_header, print_row, take_turn, titles_of
 STALE_GET = Request("GET", f"{VARIABLE}?stale")
 PAGE = Request("GET", "/v1/vars?prefix=app/&per_page=20")
 HEALTH = Request("GET", "/v1/operator/autopilot/health")
+HEALTH_AND_CLOSE = HEALTH._replace(headers=("Connection: close",))
 CONFIGURATION = Request("GET", "/v1/operator/autopilot/configuration")
 
 FIRST_SECONDS = 2
@@ -36,10 +37,10 @@ def resident_mebibytes(cluster: Contestant) -> float:
 
 
 def command_milliseconds(cluster: Contestant) -> float:
-    """Each product's own command line calls its own leader."""
+    """Each product's own command line calls its own server."""
     def run() -> float:
         start = time.perf_counter()
-        answer = cluster.run(cluster.leader, ["var", "get", NAME % 1], cluster.program, cluster.token)
+        answer = cluster.run(cluster.target, ["var", "get", NAME % 1], cluster.program, *cluster.tokens[:1])
         assert answer.status == "exit 0", answer
         return (time.perf_counter() - start) * 1000
 
@@ -69,6 +70,7 @@ def rows_of(workload: Workload, seconds: int) -> list[Row]:
         warm("warm: put", 1, PUT), warm("warm: put", 64, PUT), warm("get", 1, GET), warm("get", 64, GET),
         warm("stale get", 1, STALE_GET), warm("a page of 20", 16, PAGE),
         warm("autopilot's health", 64, HEALTH), warm("autopilot's configuration", 64, CONFIGURATION),
+        warm("a new connection for each request", 16, HEALTH_AND_CLOSE),
         Row("`var get`, in ms", command_milliseconds, (GET,)), Row("memory after load, in MiB", memory_after_load, (PUT, GET))]
 
 

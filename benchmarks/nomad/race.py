@@ -46,6 +46,9 @@ def parse_options() -> argparse.Namespace:
     add("--variables", type=positive, metavar="N", help="their number (default: 10,000, and 100,000 with --catch-up)")
     add("--value-bytes", type=positive, metavar="N", default=256, help="the size of a variable's value (default: 256)")
     add("--secure", action="store_true", help="TLS on all ports, and a token with a policy")
+    add("--tokens", type=positive, metavar="N", default=1, help="with --secure: how many tokens the requests use (default: 1)")
+    add("--rules", type=positive, metavar="N", default=1, help="with --secure: the rules for paths in the policy (default: 1)")
+    add("--follower", action="store_true", help="sends the requests to a follower instead of the leader")
     add = parser.add_argument_group("other races").add_mutually_exclusive_group().add_argument
     add("--catch-up", action="store_true", help="times a new, empty follower until it has applied the leader's index")
     add("--failover", action="store_true", help="times the next write after the leader's SIGKILL or SIGSTOP; needs etcd")
@@ -58,6 +61,10 @@ def parse_options() -> argparse.Namespace:
         parser.error(f"--value-bytes must be at least {VALUE_BYTES_MIN}")
     if options.secure and (options.failover or options.cut or options.start or options.waiters):
         parser.error("--secure cannot be combined with --failover, --cut, --start or --waiters")
+    if not options.secure and max(options.tokens, options.rules) > 1:
+        parser.error("--tokens and --rules need --secure")
+    if options.follower and (options.failover or options.cut or options.start or options.waiters or options.catch_up):
+        parser.error("--follower cannot be combined with --failover, --cut, --start, --waiters or --catch-up")
     return options
 
 
@@ -70,7 +77,9 @@ def select(rows: list[Titled], texts: list[str] | None) -> list[Titled]:
 
 def main(options: argparse.Namespace) -> None:
     certificates = make_certificates(options.nomad, options.work / "certificates") if options.secure else None
-    setup = Setup(options.nomad, [options.program, *options.against], options.work, certificates, options.servers)
+    setup = Setup(
+        options.nomad, [options.program, *options.against], options.work, certificates, options.servers,
+        target="follower" if options.follower else "leader", tokens=options.tokens, rules=options.rules)
     workload = Workload(options.variables or (100_000 if options.catch_up else 10_000), options.value_bytes)
     if options.catch_up:
         race_catch_up(setup, workload, options.turns)
