@@ -127,5 +127,7 @@ internal sealed class OriginCheck
         return ApiResult.Empty(StatusCodes.Status204NoContent);
     }
 
-    private static ApiResult Forbidden(string reason) => ApiResult.Error(StatusCodes.Status403Forbidden, reason);
+    private static ApiResult Forbidden(string reason) => ApiResult.Error(
+        StatusCodes.Status403Forbidden,
+        $"{reason}; if you trust the page, add its origin to --http-allowed-origins or OperatorApiOptions.AllowedOrigins");
 }
