@@ -58,9 +58,12 @@ internal sealed class PipelineCall
     /// Parses and starts the requests of a <see cref="RequestBatch"/>, in order, as the budget allows. Completes when the next
     /// batch may be read, with the reply to a request that was denied, if any.
     /// </summary>
-    public async Task<ErrorReply?> StartBatchAsync(byte[] batch, AclPermissions granted)
+    /// <param name="batch">The encoded batch.</param>
+    /// <param name="checkToken">Returns the client's permissions: once for the reads, and once for the writes.</param>
+    public async Task<ErrorReply?> StartBatchAsync(byte[] batch, Func<AclPermissions, ValueTask<AclPermissions>> checkToken)
     {
         _denial = null;
+        AclPermissions? forReads = null, forWrites = null;
         using CodedInputStream input = new(batch);
         int start = 0;
         while (input.ReadTag() != 0)
@@ -70,6 +73,9 @@ internal sealed class PipelineCall
             int bytes = (int)input.Position - start;
             if (_parser.ParseFrom(batch.AsSpan(start, bytes)).Requests is [Request request])
             {
+                AclPermissions granted = request.KindCase is Request.KindOneofCase.Query
+                    ? forReads ??= await checkToken(AclPermissions.OperatorRead).ConfigureAwait(false)
+                    : forWrites ??= await checkToken(AclPermissions.OperatorWrite).ConfigureAwait(false);
                 await StartAsync(request, bytes + OverheadBytes, granted).ConfigureAwait(false);
             }
 

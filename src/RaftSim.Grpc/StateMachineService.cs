@@ -86,8 +86,7 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
                 body.AdjustToActualSize(batches.Current.Length);
 
                 // Tokens expire, so permissions are re-evaluated for each batch.
-                AclPermissions granted = await guard.GetPermissionsAsync(http, server).ConfigureAwait(false);
-                guard.LogDenial(http, await call.StartBatchAsync(batches.Current, granted).ConfigureAwait(false));
+                guard.LogDenial(http, await call.StartBatchAsync(batches.Current, CheckTokenAsync).ConfigureAwait(false));
                 body.Release();
             }
 
@@ -101,6 +100,8 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
         {
             return ProtocolMap.ToException(e);
         }
+
+        ValueTask<AclPermissions> CheckTokenAsync(AclPermissions required) => guard.GetPermissionsAsync(http, server, required);
     }
 
     // An open call must not keep the web server from stopping.

@@ -22,7 +22,7 @@ public sealed class PipelineMemoryTests : IDisposable
         PipelineCall call = new(new FakeOperator(), _caller, _memory, _ending);
         byte[] batch = [.. Enumerable.Range(0, 4 << 20).Select(static at => (byte)(at % 2 == 0 ? 0x0A : 0))];
         long before = GC.GetAllocatedBytesForCurrentThread();
-        Task taking = call.StartBatchAsync(batch, AclPermissions.All);
+        Task taking = call.StartBatchAsync(batch, GrantAll);
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, batch.Length);
         Assert.NotEqual(0, _memory.Requests.Reserved);
 
@@ -38,7 +38,7 @@ public sealed class PipelineMemoryTests : IDisposable
     {
         RaftSim.Server.QueryReply large = new(new(1), new byte[1_000_000]);
         PipelineCall call = new(new FakeOperator { Script = _ => large }, _caller, _memory, _ending);
-        await call.StartBatchAsync(Queries(100), AclPermissions.All);
+        await call.StartBatchAsync(Queries(100), GrantAll);
         _caller.Reads.SetResult();
         await call.WhenDrainedAsync().DefaultTimeout();
         Assert.Equal(67, _caller.Replies.Count(static reply => reply.Query is not null));
@@ -51,12 +51,14 @@ public sealed class PipelineMemoryTests : IDisposable
     {
         Assert.True(_memory.Requests.TryReserve(64 << 20));
         FakeOperator server = new() { Script = _ => new RaftSim.Server.QueryReply(new(1), default) };
-        Task taking = new PipelineCall(server, _caller, _memory, _ending).StartBatchAsync(Queries(10), AclPermissions.All);
+        Task taking = new PipelineCall(server, _caller, _memory, _ending).StartBatchAsync(Queries(10), GrantAll);
         Assert.Single(server.Requests);
         _caller.Reads.SetResult();
         await taking.DefaultTimeout();
         Assert.Equal(10, _caller.Replies.Count(static reply => reply.Query is not null));
     }
+
+    private static ValueTask<AclPermissions> GrantAll(AclPermissions required) => new(AclPermissions.All);
 
     private static byte[] Queries(int count) =>
         new RequestBatch { Requests = { Enumerable.Repeat(new Request { Query = new() }, count) } }.ToByteArray();

@@ -1,4 +1,10 @@
+using Grpc.Core;
+using Microsoft.AspNetCore.Http;
+using RaftSim.Grpc;
+using RaftSim.Http.Access;
+using RaftSim.Integration.Tests.Grpc;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
 using static RaftSim.Integration.Tests.Http.Access.GuardedApi;
@@ -83,6 +89,62 @@ public sealed class FollowerAccessTests
 
         await first.SendAsync("DELETE", "token/" + accessor);
         Assert.Equal(403, (await lagging.SendAsync("PUT", "/v1/operator/autopilot/configuration", secret, "{}")).Status);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Vetted]
+    public async Task A_deleted_token_writes_nothing_over_grpc_through_a_follower_that_lags(bool isPipeline)
+    {
+        await using LocalCluster cluster = await StartAsync(Engines.Builtin);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
+        await using GuardedApi first = await OfAsync(leader);
+        WatchedServer lagging = new(
+            others[0],
+            (request, reply) => request is GetRecordsRequest { Stale: true } ? new RecordsReply(LogIndex.Zero, null) : reply);
+        await using GrpcPort port = await GrpcPort.StartAsync(lagging, static options => options.Access.Enabled = true);
+        await first.PutPolicyAsync("ops", "operator { policy = \"write\" }");
+        (string accessor, string secret) = await first.NewTokenAsync();
+        await using RemoteServer remote = new(port.Url) { Token = secret };
+        Assert.True(await IsAllowedAsync());
+
+        await first.SendAsync("DELETE", "token/" + accessor);
+
+        Assert.False(await IsAllowedAsync());
+
+        async Task<bool> IsAllowedAsync() => isPipeline
+            ? await remote.RequestAsync(new OpenSessionRequest(default)).DefaultTimeout()
+                is not ErrorReply { Reason: ReasonCode.NotPermitted }
+            : await Record.ExceptionAsync(() => port.Client.OpenSessionAsync(new(), GrpcPort.TokenOf(secret)).ResponseAsync)
+                is not RpcException { StatusCode: StatusCode.PermissionDenied };
+    }
+
+    [Fact]
+    public async Task A_stalled_leader_that_was_replaced_asks_its_successor()
+    {
+        await using LocalCluster cluster = await TestBed.StartAsync(configure: TestBed.KeepDeadServers);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
+        ServerHost stalled = leader.Host!;
+        await using GuardedApi first = await OfAsync(stalled), second = await OfAsync(others[0]);
+        await first.BootstrapAsync();
+        await first.PutPolicyAsync("ops", "operator { policy = \"write\" }");
+        (string accessor, string secret) = await first.NewTokenAsync();
+        AccessControl access = new(new() { Enabled = true }, TimeProvider.System);
+        DefaultHttpContext write = new() { Request = { Headers = { ["X-Nomad-Token"] = secret } } };
+        Assert.True(await MayWriteAsync());
+
+        await stalled.PauseAsync();
+        await Wait.UntilAsync(() => stalled.IsStalled && others.Any(static one => one.Status.Role == RaftRole.Leader));
+        await ApiServer.UntilServedAsync(() => second.SendAsync("DELETE", "token/" + accessor));
+        Task<bool> mayWrite = MayWriteAsync();
+        stalled.Resume();
+
+        Assert.False(await mayWrite.DefaultTimeout());
+
+        async Task<bool> MayWriteAsync() =>
+            (await access.GetPermissionsAsync(write, stalled, AclPermissions.OperatorWrite, isWrite: true))
+                .HasFlag(AclPermissions.OperatorWrite);
     }
 
     // A deleted token reads nothing from a follower whose state machine holds up the log.
