@@ -35,6 +35,13 @@ internal sealed partial class ListFilter
             .Select(static rule => rule with { Pattern = Stars.Replace(rule.Pattern, "*") }),
     ];
 
+    /// <summary>Returns false if the text before a pattern's first star rules out every path with this prefix.</summary>
+    public static bool MayMatch(string pattern, string prefix)
+    {
+        int shared = pattern.AsSpan().CommonPrefixLength(prefix);
+        return shared == prefix.Length || pattern.AsSpan(0, Math.Min(shared + 1, pattern.Length)).Contains(Star);
+    }
+
     /// <summary>Returns whether a path is visible.</summary>
     /// <param name="path">The path.</param>
     /// <param name="hiddenPrefix">

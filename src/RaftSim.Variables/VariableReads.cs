@@ -69,7 +69,7 @@ internal static class VariableReads
     {
         int perPage = int.TryParse(call.Parameter("per_page"), CultureInfo.InvariantCulture, out int parsed) ? parsed : 0;
         int size = perPage == 0 ? int.MaxValue : Math.Max(perPage, 0);
-        ListRule[]? rules = from is null ? [] : RulesOf(client);
+        ListRule[]? rules = from is null ? [] : RulesOf(client, prefix);
         ListReader reader = new(call, rules);
         ListVariables query = new(prefix, from ?? "", Math.Min(size, RenderedQuery.PageLengthMax));
 
@@ -85,10 +85,11 @@ internal static class VariableReads
         return (call.WrittenJson(body), index);
     }
 
-    private static ListRule[]? RulesOf(ApiCaller client) => client.IsManagement
+    private static ListRule[]? RulesOf(ApiCaller client, string prefix) => client.IsManagement
         ? null
-        : ListFilter.Simplify(
-            client.RulesFor(PathCapabilities.List, Default).Select(static rule => new ListRule(rule.Pattern, rule.IsAllowed)));
+        : ListFilter.Simplify(client.RulesFor(PathCapabilities.List, Default)
+            .Where(rule => ListFilter.MayMatch(rule.Pattern, prefix))
+            .Select(static rule => new ListRule(rule.Pattern, rule.IsAllowed)));
 
     // Each chunk is consistent on its own. The header has the first chunk's index, so a blocking query from there misses no
     // change.

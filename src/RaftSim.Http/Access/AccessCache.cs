@@ -30,6 +30,9 @@ internal sealed class AccessCache(IOperator server, TimeProvider time, ILogger? 
     /// <summary>The latest cached state.</summary>
     public AclRecordCache<AccessState> Latest => _latest;
 
+    private SharedRead<AclRecordCache<AccessState>> CatchUps =>
+        field ??= new((_, cancellation) => RunCatchUpAsync(cancellation), TimeProvider.System);
+
     /// <summary>Refreshes the cache. Returns the error on failure.</summary>
     /// <param name="isStale">Whether the server's local ACL records suffice; otherwise reads from the leader.</param>
     /// <param name="cancellation">Cancels the wait.</param>
@@ -58,8 +61,34 @@ internal sealed class AccessCache(IOperator server, TimeProvider time, ILogger? 
         return reply as ErrorReply;
     }
 
-    /// <summary>Fetches the ACL records that the leader has and this server does not have yet.</summary>
-    public async Task CatchUpAsync(CancellationToken cancellation)
+    /// <summary>
+    /// Fetches the ACL records that the leader has and this server does not have yet, and returns the cache with them. Concurrent
+    /// callers share the requests, but never one that was sent before their call.
+    /// </summary>
+    public Task<AclRecordCache<AccessState>> CatchUpAsync(CancellationToken cancellation) =>
+        CatchUps.ReadAsync(server, cancellation);
+
+    /// <summary>
+    /// Like <see cref="UpdateAsync"/>, but first waits until the server has ACL records newer than an index, or a recheck is due.
+    /// All blocking queries at that index share the wait and the request, so other writes cost them nothing.
+    /// </summary>
+    public Task<ErrorReply?> NextUpdateAsync(LogIndex after, bool isStale)
+    {
+        (LogIndex After, Lazy<Task<ErrorReply?>> Update) next;
+        lock (_gate)
+        {
+            if (!_nextUpdates.TryGetValue(isStale, out next) || next.After != after
+                || next.Update is { IsValueCreated: true, Value.IsCompleted: true })
+            {
+                next = (after, new(() => WaitAndUpdateAsync(after, isStale)));
+                _nextUpdates[isStale] = next;
+            }
+        }
+
+        return next.Update.Value;
+    }
+
+    private async Task<AclRecordCache<AccessState>> RunCatchUpAsync(CancellationToken cancellation)
     {
         AgentReply? agent = await server.RequestAsync(new GetAgentRequest(), cancellation).ConfigureAwait(false) as AgentReply;
         foreach (CatchUpStep step in _latest.CatchUp(agent))
@@ -83,26 +112,8 @@ internal sealed class AccessCache(IOperator server, TimeProvider time, ILogger? 
                     break;
             }
         }
-    }
 
-    /// <summary>
-    /// Like <see cref="UpdateAsync"/>, but first waits until the server has ACL records newer than an index, or a recheck is due.
-    /// All blocking queries at that index share the wait and the request, so other writes cost them nothing.
-    /// </summary>
-    public Task<ErrorReply?> NextUpdateAsync(LogIndex after, bool isStale)
-    {
-        (LogIndex After, Lazy<Task<ErrorReply?>> Update) next;
-        lock (_gate)
-        {
-            if (!_nextUpdates.TryGetValue(isStale, out next) || next.After != after
-                || next.Update is { IsValueCreated: true, Value.IsCompleted: true })
-            {
-                next = (after, new(() => WaitAndUpdateAsync(after, isStale)));
-                _nextUpdates[isStale] = next;
-            }
-        }
-
-        return next.Update.Value;
+        return _latest;
     }
 
     private async Task<ErrorReply?> WaitAndUpdateAsync(LogIndex after, bool isStale)

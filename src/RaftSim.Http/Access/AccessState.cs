@@ -55,7 +55,7 @@ internal sealed record AccessState : IAclRecordView<AccessState>
     public ImmutableSortedDictionary<string, PolicyRules> Rules { get; private init; } = Empty<PolicyRules>();
 
     /// <summary>The rules of each policy for variable paths.</summary>
-    public ImmutableSortedDictionary<string, PathRule[]> Paths { get; private init; } = Empty<PathRule[]>();
+    public ImmutableSortedDictionary<string, PathRuleIndex> Paths { get; private init; } = Empty<PathRuleIndex>();
 
     /// <summary>The first unknown name of each policy that has one, as an error.</summary>
     public ImmutableSortedDictionary<string, string> UnknownNames { get; private init; } = Empty<string>();
@@ -100,7 +100,7 @@ internal sealed record AccessState : IAclRecordView<AccessState>
                 PolicyNames = PolicyNames.Add(policy.Name),
                 Policies = Policies.SetItem(policy.Name, policy),
                 Rules = Rules.SetItem(policy.Name, policy.Value.ReadRules()),
-                Paths = Paths.SetItem(policy.Name, PolicyParser.ReadPaths(text)),
+                Paths = Paths.SetItem(policy.Name, new(PolicyParser.ReadPaths(text))),
                 UnknownNames = PolicyParser.FindUnknownName(text) is { } unknown
                     ? UnknownNames.SetItem(policy.Name, unknown)
                     : UnknownNames.Remove(policy.Name),

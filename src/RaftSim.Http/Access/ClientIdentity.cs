@@ -15,8 +15,8 @@ internal sealed record ClientIdentity(Stored<StoredToken>? Token, AclPermissions
     public static ClientIdentity AclsDisabled { get; } = new(
         new("acls-disabled", new([], "ACLs disabled token", false, [], false, default, null)), AclPermissions.All);
 
-    /// <summary>The rules of its policies for variable paths.</summary>
-    public IEnumerable<PathRule> Paths { get; init; } = [];
+    /// <summary>What its policies allow for variable paths.</summary>
+    public PathPermissions Paths { get; init; } = PathPermissions.None;
 
     /// <summary>Whether the client has all of these permissions.</summary>
     public bool Has(AclPermissions required) => (Permissions & required) == required;

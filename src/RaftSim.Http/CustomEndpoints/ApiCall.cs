@@ -143,7 +143,8 @@ public sealed class ApiCall
 
     /// <summary>Replicates and applies a command, like <c>ApplyWithIndexAsync</c> of <see cref="RaftClient"/>.</summary>
     /// <param name="command">The command. It must not change afterwards.</param>
-    public Task<CommandReply> ApplyAsync(ReadOnlyMemory<byte> command) => SendAsync<CommandReply>(new ProposeRequest(command));
+    public async Task<CommandReply> ApplyAsync(ReadOnlyMemory<byte> command) =>
+        Expect<CommandReply>(await RequestAsync(new ProposeRequest(command)).ConfigureAwait(false));
 
     /// <summary>
     /// Like <see cref="ApplyAsync"/>, but returns <see langword="null"/> if the command is refused before it enters the log,
@@ -165,7 +166,7 @@ public sealed class ApiCall
     public async Task<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query)
     {
         ConnectionLimiter.BeginQueries(Context);
-        QueryReply reply = await SendAsync<QueryReply>(new QueryRequest(query, _isStale)).ConfigureAwait(false);
+        QueryReply reply = Expect<QueryReply>(await RequestAsync(new QueryRequest(query, _isStale)).ConfigureAwait(false));
         _queriedIndex = LogIndex.Min(_queriedIndex ?? reply.Index, reply.Index);
         _indexFloor = reply.IndexFloor;
         return reply.Result;
@@ -288,15 +289,12 @@ public sealed class ApiCall
             _ => (TReply)reply,
         };
 
-    private async Task<TReply> SendAsync<TReply>(ServerRequest request)
-        where TReply : ServerReply => Expect<TReply>(await RequestAsync(request).ConfigureAwait(false));
-
-    private async Task<ServerReply> RequestAsync(ServerRequest request)
+    private Task<ServerReply> RequestAsync(ServerRequest request)
     {
         RequireAuthorized();
         return request.SizeProblem() is { } problem
             ? throw new BadHttpRequestException(problem, StatusCodes.Status413PayloadTooLarge)
-            : await _request.Server.RequestAsync(request, Context.RequestAborted).ConfigureAwait(false);
+            : _request.Server.RequestAsync(request, Context.RequestAborted);
     }
 
     private ClientIdentity RequireAuthorized() => _authorized

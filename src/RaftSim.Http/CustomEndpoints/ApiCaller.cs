@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using RaftSim.Http.Access;
-using RaftSim.Http.Access.Policies;
 
 namespace RaftSim.Http;
 
@@ -57,7 +56,7 @@ public sealed class ApiCaller
     /// <param name="space">The namespace, usually <c>default</c>.</param>
     /// <param name="path">The path.</param>
     public bool May(PathCapabilities capabilities, string space, string path) =>
-        IsManagement || PathRule.CapabilitiesOf(_client.Paths, space, path).HasFlag(capabilities);
+        IsManagement || _client.Paths.CapabilitiesOf(space, path).HasFlag(capabilities);
 
     /// <summary>
     /// Returns the rules that <see cref="May"/> evaluates, so that a query can filter out what the client may not see. The
@@ -66,5 +65,5 @@ public sealed class ApiCaller
     /// <param name="capabilities">The required capabilities.</param>
     /// <param name="space">The namespace, usually <c>default</c>.</param>
     public IEnumerable<(string Pattern, bool IsAllowed)> RulesFor(PathCapabilities capabilities, string space) =>
-        IsManagement ? [("*", true)] : PathRule.BySpecificity(_client.Paths, space, capabilities);
+        IsManagement ? [("*", true)] : _client.Paths.BySpecificity(space, capabilities);
 }

@@ -7,10 +7,10 @@ namespace RaftSim.Http;
 /// Coalesces identical concurrent reads into one request to the server and one shared response.
 /// <see cref="ReadRounds{TServer, TRound}"/> decides which clients share a request.
 /// </summary>
-/// <param name="request">The request to the server.</param>
-/// <param name="toResponse">Maps the server's reply to the response for all clients.</param>
+/// <typeparam name="T">The type of the response.</typeparam>
+/// <param name="send">Sends the request to a server, and returns the response for all clients.</param>
 /// <param name="time">The clock for the timeout on waiting for the previous request.</param>
-internal sealed class SharedRead(ServerRequest request, Func<ServerReply, ApiResult> toResponse, TimeProvider time)
+internal sealed class SharedRead<T>(Func<IOperator, CancellationToken, Task<T>> send, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private readonly ReadRounds<IOperator, Round> _rounds = new(static server => new(server, new()));
@@ -21,7 +21,7 @@ internal sealed class SharedRead(ServerRequest request, Func<ServerReply, ApiRes
     /// </summary>
     /// <param name="server">The server to query.</param>
     /// <param name="aborted">Cancelled when the client disconnects. The request is cancelled if all its clients do.</param>
-    public async Task<ApiResult> ReadAsync(IOperator server, CancellationToken aborted)
+    public async Task<T> ReadAsync(IOperator server, CancellationToken aborted)
     {
         Round round = Join(server, out bool isFirst);
         if (isFirst)
@@ -69,7 +69,7 @@ internal sealed class SharedRead(ServerRequest request, Func<ServerReply, ApiRes
     {
         while (round is not null)
         {
-            Task<ApiResult> pending = SendAsync(round);
+            Task<T> pending = send(round.Server, round.Cancelled);
             await ((Task)pending).WaitAsync(ReadLimits.PreviousRoundTimeout.ToTimeSpan(), time)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _ = round.CompleteAsync(pending);
@@ -85,21 +85,18 @@ internal sealed class SharedRead(ServerRequest request, Func<ServerReply, ApiRes
         }
     }
 
-    private async Task<ApiResult> SendAsync(Round round) =>
-        toResponse(await round.Server.RequestAsync(request, round.Cancelled).ConfigureAwait(false));
-
     // One request and the clients that share it. Its token source has no timer, so it needs no disposal.
     private sealed class Round(IOperator server, CancellationTokenSource cancellation) : ReadRound<IOperator>(server)
     {
-        private readonly TaskCompletionSource<ApiResult> _response = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource<T> _response = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public Task<ApiResult> Response => _response.Task;
+        public Task<T> Response => _response.Task;
 
         public CancellationToken Cancelled => cancellation.Token;
 
         public void Cancel() => cancellation.Cancel();
 
-        public async Task CompleteAsync(Task<ApiResult> pending)
+        public async Task CompleteAsync(Task<T> pending)
         {
             await ((Task)pending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _response.SetFromTask(pending);

@@ -1,9 +1,10 @@
+using RaftSim.Runtime;
 using RaftSim.Server;
 
 namespace RaftSim.Http;
 
 /// <summary>
-/// Handles the reads of one path. Reads with equivalent parameters are coalesced by a <see cref="SharedRead"/>.
+/// Handles the reads of one path. Reads with equivalent parameters are coalesced by a <see cref="SharedRead{T}"/>.
 /// </summary>
 /// <typeparam name="TReply">The type of the server's reply if it succeeds.</typeparam>
 /// <param name="createRequest">Creates the request to the server. The argument is whether a stale read is allowed.</param>
@@ -11,10 +12,10 @@ namespace RaftSim.Http;
 internal sealed class SharedReads<TReply>(Func<bool, ServerRequest> createRequest, Func<TReply, bool, ApiResult> toResponse)
     where TReply : ServerReply
 {
-    private readonly SharedRead _plain = Create(createRequest(false), toResponse, isPretty: false);
-    private readonly SharedRead _pretty = Create(createRequest(false), toResponse, isPretty: true);
-    private readonly SharedRead _stalePlain = Create(createRequest(true), toResponse, isPretty: false);
-    private readonly SharedRead _stalePretty = Create(createRequest(true), toResponse, isPretty: true);
+    private readonly SharedRead<ApiResult> _plain = Create(createRequest(false), toResponse, isPretty: false);
+    private readonly SharedRead<ApiResult> _pretty = Create(createRequest(false), toResponse, isPretty: true);
+    private readonly SharedRead<ApiResult> _stalePlain = Create(createRequest(true), toResponse, isPretty: false);
+    private readonly SharedRead<ApiResult> _stalePretty = Create(createRequest(true), toResponse, isPretty: true);
 
     /// <summary>Validates the parameters, checks the client's permissions, and queries the server.</summary>
     public Task<ApiResult> ReadAsync(ApiRequest request)
@@ -29,7 +30,7 @@ internal sealed class SharedReads<TReply>(Func<bool, ServerRequest> createReques
             return Task.FromResult(rejection);
         }
 
-        SharedRead read = (isStale, request.IsPretty) switch
+        SharedRead<ApiResult> read = (isStale, request.IsPretty) switch
         {
             (false, false) => _plain,
             (false, true) => _pretty,
@@ -39,8 +40,11 @@ internal sealed class SharedReads<TReply>(Func<bool, ServerRequest> createReques
         return read.ReadAsync(request.Server, request.Context.RequestAborted);
     }
 
-    private static SharedRead Create(ServerRequest serverRequest, Func<TReply, bool, ApiResult> toResponse, bool isPretty) => new(
-        serverRequest,
-        reply => ApiPipeline.ToResponse<TReply>(serverRequest, reply, result => toResponse(result, isPretty)),
-        TimeProvider.System);
+    private static SharedRead<ApiResult> Create(ServerRequest request, Func<TReply, bool, ApiResult> toResponse, bool isPretty)
+    {
+        return new(SendAsync, TimeProvider.System);
+
+        async Task<ApiResult> SendAsync(IOperator server, CancellationToken cancellation) => ApiPipeline.ToResponse<TReply>(
+            request, await server.RequestAsync(request, cancellation).ConfigureAwait(false), reply => toResponse(reply, isPretty));
+    }
 }

@@ -19,6 +19,9 @@ public sealed partial class ServerHost
     private ServerStatus _status = ServerStatus.Unknown;
     private ServerFailedException? _failure;
 
+    /// <summary>Whether the loop is late, so that <see cref="Status"/> may lack what other servers have long sent.</summary>
+    internal bool IsStalled => _stalls.IsStalled(_clock.Now);
+
     /// <summary>
     /// Calls <paramref name="observer"/> with every event from now on, in order and on a dedicated thread. The server does not
     /// wait for it: while 10,000 events are queued, further ones are dropped. Dispose the result to end the subscription.

@@ -28,6 +28,15 @@ internal sealed class StallMonitor
         }
     }
 
+    /// <summary>Whether the loop is late for its next iteration, or in its present one.</summary>
+    public bool IsStalled(MonoTime now)
+    {
+        lock (_gate)
+        {
+            return now > _dueAt + ListeningClock.Tolerance;
+        }
+    }
+
     /// <inheritdoc cref="ListeningClock.Elapsed(MonoTime, MonoTime)"/>
     public Duration Elapsed(MonoTime since, MonoTime now)
     {

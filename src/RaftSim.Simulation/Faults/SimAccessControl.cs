@@ -26,7 +26,9 @@ internal sealed class SimAccessControl(World world, int server)
         Update(fault, isStale: true, isDone =>
         {
             check.HasFailed |= !isDone;
-            if (Cache.IsSufficient(IsAllowed(), isWrite))
+            bool isOnTime = IsRunning && world.At(server).PausedUntil <= world.Timeline.Now;
+            check.HasNoOtherLeader = isOnTime && Cache.IsAuthoritative(world.Node(server).Consensus?.Role);
+            if (check.HasNoOtherLeader || Cache.IsSufficient(IsAllowed(), isWrite))
             {
                 Decide();
                 return;

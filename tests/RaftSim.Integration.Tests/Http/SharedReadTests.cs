@@ -10,11 +10,11 @@ public sealed class SharedReadTests
 {
     private readonly FakeTimeProvider _time = new();
     private readonly HoldingOperator _server = new();
-    private readonly SharedRead _read;
+    private readonly SharedRead<ApiResult> _read;
 
     public SharedReadTests() => _read = new(
-        new GetRaftConfigurationRequest(Stale: false),
-        static reply => ApiResult.Error(500, ((ErrorReply)reply).Text),
+        static async (server, cancellation) => ApiResult.Error(
+            500, ((ErrorReply)await server.RequestAsync(new GetRaftConfigurationRequest(Stale: false), cancellation)).Text),
         _time);
 
     [Fact]

@@ -24,10 +24,15 @@ public sealed class ListRulesTests
         {
             PathRule[] rules = [.. Enumerable.Range(0, run % 60).Select(_ => new PathRule(
                 Pick("default", "*"), Draw(Pick("ab/~*", "ab**", "ab/~*é\\"), 7), [Pick("list", "read", "write", "deny")]))];
-            ListRule[] ordered = [.. PathRule.BySpecificity(rules, "default", PathCapabilities.List)
+            PathPermissions token = new([new(rules[..(rules.Length / 2)]), new(rules[(rules.Length / 2)..])]);
+            (string prefix, string from) = (Pick("", "a", "b/", Draw("ab/~", 3)), Pick("", Draw("ab/~", 3)));
+            ListRule[] ordered = [.. token.BySpecificity("default", PathCapabilities.List)
+                .Where(rule => ListFilter.MayMatch(rule.Pattern, prefix))
                 .Select(static rule => new ListRule(rule.Pattern, rule.IsAllowed))];
-            (string prefix, string from) = (Pick("", "", "a", "b/"), Pick("", Draw("ab/~", 3)));
 
+            Assert.Equal(
+                paths.Select(path => PathRule.CapabilitiesOf(rules, "default", path)),
+                paths.Select(path => token.CapabilitiesOf("default", path)));
             Assert.Equal(
                 paths.Where(path => path.StartsWith(prefix, StringComparison.Ordinal) && string.CompareOrdinal(path, from) >= 0
                     && PathRule.CapabilitiesOf(rules, "default", path).HasFlag(PathCapabilities.List)),
@@ -38,6 +43,19 @@ public sealed class ListRulesTests
 
         string Draw(string letters, ulong lengthMax) => string.Concat(
             Enumerable.Range(0, 1 + (int)random.Below(lengthMax)).Select(_ => letters[(int)random.Below((ulong)letters.Length)]));
+    }
+
+    [Fact]
+    public void The_order_of_the_rules_is_kept_only_for_the_same_policies_namespace_and_capabilities()
+    {
+        PathRuleIndex shared = new([new("default", "a", ["list"])]);
+        PathPermissions token = new([shared]);
+        PathPermissions denied = new([shared, new([new("default", "a", ["deny"])])]);
+
+        Assert.Equal([("a", false)], denied.BySpecificity("default", PathCapabilities.List));
+        Assert.Equal([("a", true)], token.BySpecificity("default", PathCapabilities.List));
+        Assert.Equal([("a", false)], token.BySpecificity("default", PathCapabilities.Read));
+        Assert.Empty(token.BySpecificity("other", PathCapabilities.Read));
     }
 
     [Theory]

@@ -6,7 +6,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Http.Access;
 
-/// <summary>The wait that the blocking queries for tokens and policies share.</summary>
+/// <summary>The requests to the server that checks of tokens and blocking queries share, or do not need.</summary>
 public sealed class AccessCacheTests
 {
     [Fact]
@@ -26,5 +26,41 @@ public sealed class AccessCacheTests
         Task<ErrorReply?> second = cache.NextUpdateAsync(index, isStale: false);
         Assert.False(second.IsCompleted);
         Assert.NotSame(second, cache.NextUpdateAsync(index.Next, isStale: false));
+    }
+
+    [Fact]
+    public async Task A_check_does_not_share_the_requests_that_were_sent_before_it()
+    {
+        HoldingOperator server = new();
+        AccessCache cache = new(server, new FakeTimeProvider());
+        Task<AclRecordCache<AccessState>> early = cache.CatchUpAsync(CancellationToken.None);
+        (await server.NextAsync()).Refuse("no status");
+        HeldRequest earlyRead = await server.NextAsync();
+
+        Task<AclRecordCache<AccessState>> late = cache.CatchUpAsync(CancellationToken.None);
+        earlyRead.SetResult(new RecordsReply(new(1), []));
+        Assert.Equal(new(1), (await early.DefaultTimeout()).Index);
+
+        HeldRequest lateStatus = await server.NextAsync();
+        Assert.False(late.IsCompleted);
+        lateStatus.Refuse("no status");
+        await late.DefaultTimeout();
+    }
+
+    [Fact]
+    public async Task A_leader_checks_a_token_without_its_loop()
+    {
+        await using LocalCluster cluster = new(new() { Servers = 1, Time = new FakeTimeProvider() });
+        await cluster.StartAsync().DefaultTimeout();
+        ServerHost host = cluster.Servers[0].Host!;
+        await using GuardedApi api = await GuardedApi.OfAsync(host);
+        await api.BootstrapAsync();
+        await api.PutPolicyAsync("ops");
+        (_, string secret) = await api.NewTokenAsync();
+        Assert.Equal(200, (await api.GetAsync("token/self", secret)).Status);
+
+        await host.PauseAsync();
+
+        Assert.Equal(403, (await api.SendAsync("PUT", "/v1/operator/autopilot/configuration", secret, "{}")).Status);
     }
 }

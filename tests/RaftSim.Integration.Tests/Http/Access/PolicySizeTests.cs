@@ -50,7 +50,8 @@ public sealed class PolicySizeTests
         AccessSettings settings = new(new() { Policies = { ["p"] = text } });
 
         Assert.Empty(settings.Problems);
-        Assert.Equal(PathCapabilities.Read | PathCapabilities.List, PathRule.CapabilitiesOf(settings.Paths["p"], "a", "a"));
+        Assert.Equal(
+            PathCapabilities.Read | PathCapabilities.List, new PathPermissions([settings.Paths["p"]]).CapabilitiesOf("a", "a"));
     }
 
     [Fact]

@@ -1,3 +1,5 @@
+using RaftSim.Raft;
+
 namespace RaftSim.Server;
 
 /// <summary>An immutable, reader-specific view of the cluster's ACL records.</summary>
@@ -92,6 +94,12 @@ internal sealed record AclRecordCache<T>(string Prefix, T Empty)
 
         return cache with { View = kept, Index = reply.Index };
     }
+
+    /// <summary>
+    /// Whether <see cref="CatchUp"/> would read nothing, because the server is the leader. Its records must just have been read.
+    /// </summary>
+    /// <param name="role">The server's role after that read; <see langword="null"/> if it is not known.</param>
+    public bool IsAuthoritative(RaftRole? role) => IsComplete && role == RaftRole.Leader;
 
     /// <summary>
     /// Whether an access decision based on this cache is valid without <see cref="CatchUp"/>. A denied token may be new, and one
