@@ -7,11 +7,12 @@ import sys
 import tempfile
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
+from http.client import HTTPSConnection
 from pathlib import Path
 
-from clusters import MANAGEMENT, POLL_SECONDS, Answer, Cluster, NomadCluster, RaftSimCluster, Server
+from clusters import MANAGEMENT, POLL_SECONDS, Cluster, NomadCluster, RaftSimCluster, Server
 from network import Network
 
 ENGINES = ("builtin", "dotnext")
@@ -20,7 +21,7 @@ NAMES = ("ada", "bob", "cyd", "dan", "eve")
 # Under load, a follower trails by more than the default of 250 entries, and the health would then have the status 429.
 TRAILING_LOGS_MAX = 1_000_000
 
-# The requests that create tokens at the same time.
+# The connections that create tokens at the same time.
 TOKEN_WRITERS = 16
 
 
@@ -107,16 +108,22 @@ class Contestant(Cluster):
         return bool(self.read(first, "/v1/acl/tokens"))
 
     def _create_tokens(self) -> list[str]:
-        def write(path: str, body: dict[str, object]) -> Answer:
-            answer = self.send(self.leader, "PUT", path, json.dumps(body))
-            assert answer.status == "200", answer
-            return answer
-
-        write("/v1/acl/policy/race", {"Name": "race", "Rules": policy_of(self.setup.rules)})
+        rules = json.dumps({"Name": "race", "Rules": policy_of(self.setup.rules)})
+        policy = self.send(self.leader, "PUT", "/v1/acl/policy/race", rules)
+        assert policy.status == "200", policy
         with ThreadPoolExecutor(TOKEN_WRITERS) as pool:
-            return list(pool.map(
-                lambda _: write("/v1/acl/token", {"Type": "client", "Policies": ["race"]}).json()["SecretID"],
-                range(self.setup.tokens)))
+            shares = [len(range(writer, self.setup.tokens, TOKEN_WRITERS)) for writer in range(TOKEN_WRITERS)]
+            return [secret for secrets in pool.map(self._write_tokens, shares) for secret in secrets]
+
+    def _write_tokens(self, count: int) -> list[str]:
+        """Uses one connection, because a handshake takes longer than a write."""
+        body = json.dumps({"Type": "client", "Policies": ["race"]})
+        secrets = []
+        with closing(HTTPSConnection(self.leader.host, self.leader.http, context=self.contexts[False])) as link:
+            for _ in range(count):
+                link.request("PUT", "/v1/acl/token", body, {"X-Nomad-Token": MANAGEMENT})
+                secrets.append(json.load(link.getresponse())["SecretID"])
+        return secrets
 
 
 def replaced(text: str, replacements: dict[str, str]) -> str:
