@@ -35,11 +35,17 @@ internal sealed partial class ListFilter
             .Select(static rule => rule with { Pattern = Stars.Replace(rule.Pattern, "*") }),
     ];
 
-    /// <summary>Returns false if the text before a pattern's first star rules out every path with this prefix.</summary>
-    public static bool MayMatch(string pattern, string prefix)
+    /// <summary>
+    /// Returns the simplified rules that can apply to the paths with a prefix; <see langword="null"/> if they show all of those.
+    /// </summary>
+    public static ListRule[]? Below(string prefix, IEnumerable<(string Pattern, bool IsAllowed)> rules)
     {
-        int shared = pattern.AsSpan().CommonPrefixLength(prefix);
-        return shared == prefix.Length || pattern.AsSpan(0, Math.Min(shared + 1, pattern.Length)).Contains(Star);
+        ListRule[] relevant = Simplify(rules
+            .Where(rule => MayMatch(rule.Pattern, prefix))
+            .Select(static rule => new ListRule(rule.Pattern, rule.IsAllowed)));
+        bool showsAll = relevant is [{ IsShown: true, Pattern: [.. var start, Star] }, ..]
+            && prefix.StartsWith(start, StringComparison.Ordinal);
+        return showsAll ? null : relevant;
     }
 
     /// <summary>Returns whether a path is visible.</summary>
@@ -62,6 +68,13 @@ internal sealed partial class ListFilter
         hiddenPrefix = mayShow ? null : path[..length];
         int first = mayShow ? _matches[length].Min(static node => node.FirstEnding) : NoRule;
         return first != NoRule && _rules[first].IsShown;
+    }
+
+    // Only the text before a pattern's first star can rule out every path with a prefix.
+    private static bool MayMatch(string pattern, string prefix)
+    {
+        int shared = pattern.AsSpan().CommonPrefixLength(prefix);
+        return shared == prefix.Length || pattern.AsSpan(0, Math.Min(shared + 1, pattern.Length)).Contains(Star);
     }
 
     // A matched pattern that ends with a star matches every longer path too, so no later rule can apply.

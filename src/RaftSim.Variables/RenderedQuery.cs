@@ -29,10 +29,9 @@ internal static class RenderedQuery
     public static byte[] Read(byte[] path, bool withLocks) =>
         [(byte)(withLocks ? QueryFlags.WithLocks : QueryFlags.None), .. path];
 
-    /// <summary>Encodes a query for a page. Only clients without rules, which have a management token, see locks.</summary>
-    public static byte[] Page(ListVariables list) =>
-        [(byte)(QueryFlags.Page | (list.Rules is null ? QueryFlags.WithLocks : QueryFlags.None)),
-            .. VariableJson.ToBytes(list)];
+    /// <summary>Encodes a query for a page.</summary>
+    public static byte[] Page(ListVariables list, bool withLocks) =>
+        [(byte)(QueryFlags.Page | (withLocks ? QueryFlags.WithLocks : QueryFlags.None)), .. VariableJson.ToBytes(list)];
 
     /// <summary>Whether a query is one of these. Their flags add up to less than 4, and no JSON starts with that.</summary>
     public static bool Is(ReadOnlyMemory<byte> query) => query.Span is [< 4, ..];

@@ -74,7 +74,7 @@ internal static class VariableReads
         ListVariables query = new(prefix, from ?? "", Math.Min(size, RenderedQuery.PageLengthMax));
 
         // If the rules do not fit into the query, it only gets the index.
-        byte[] page = RenderedQuery.Page(query with { Rules = reader.SendsRules ? rules : [] });
+        byte[] page = RenderedQuery.Page(query with { Rules = reader.SendsRules ? rules : [] }, client.IsManagement);
         var (index, next, body) = RenderedQuery.Parse(await call.QueryAsync(page).ConfigureAwait(false));
         if (!reader.SendsRules || (size > RenderedQuery.PageLengthMax && next is not null))
         {
@@ -85,11 +85,8 @@ internal static class VariableReads
         return (call.WrittenJson(body), index);
     }
 
-    private static ListRule[]? RulesOf(ApiCaller client, string prefix) => client.IsManagement
-        ? null
-        : ListFilter.Simplify(client.RulesFor(PathCapabilities.List, Default)
-            .Where(rule => ListFilter.MayMatch(rule.Pattern, prefix))
-            .Select(static rule => new ListRule(rule.Pattern, rule.IsAllowed)));
+    private static ListRule[]? RulesOf(ApiCaller client, string prefix) =>
+        ListFilter.Below(prefix, client.RulesFor(PathCapabilities.List, Default));
 
     // Each chunk is consistent on its own. The header has the first chunk's index, so a blocking query from there misses no
     // change.

@@ -26,9 +26,7 @@ public sealed class ListRulesTests
                 Pick("default", "*"), Draw(Pick("ab/~*", "ab**", "ab/~*é\\"), 7), [Pick("list", "read", "write", "deny")]))];
             PathPermissions token = new([new(rules[..(rules.Length / 2)]), new(rules[(rules.Length / 2)..])]);
             (string prefix, string from) = (Pick("", "a", "b/", Draw("ab/~", 3)), Pick("", Draw("ab/~", 3)));
-            ListRule[] ordered = [.. token.BySpecificity("default", PathCapabilities.List)
-                .Where(rule => ListFilter.MayMatch(rule.Pattern, prefix))
-                .Select(static rule => new ListRule(rule.Pattern, rule.IsAllowed))];
+            ListRule[]? ordered = ListFilter.Below(prefix, token.BySpecificity("default", PathCapabilities.List));
 
             Assert.Equal(
                 paths.Select(path => PathRule.CapabilitiesOf(rules, "default", path)),
@@ -44,6 +42,15 @@ public sealed class ListRulesTests
         string Draw(string letters, ulong lengthMax) => string.Concat(
             Enumerable.Range(0, 1 + (int)random.Below(lengthMax)).Select(_ => letters[(int)random.Below((ulong)letters.Length)]));
     }
+
+    [Theory]
+    [InlineData("app/", "app/*", true)]
+    [InlineData("app/db", "app/*", true)]
+    [InlineData("", "*", true)]
+    [InlineData("app", "app/*", false)]
+    [InlineData("app/", "app/", false)]
+    public void A_list_needs_no_rules_if_its_first_relevant_one_shows_every_path(string prefix, string pattern, bool showsAll) =>
+        Assert.Equal(showsAll, ListFilter.Below(prefix, [(pattern, true), ("*", false)]) is null);
 
     [Fact]
     public void The_order_of_the_rules_is_kept_only_for_the_same_policies_namespace_and_capabilities()
@@ -79,7 +86,7 @@ public sealed class ListRulesTests
         VariableTable table = TableOf([.. Enumerable.Range(0, 1_000).Select(static number => $"app/{number}")]);
         int checks = 0;
         AbandonableResult result = new(new ArrayBufferWriter<byte>(), () => ++checks >= 10);
-        byte[] query = RenderedQuery.Page(new("", Limit: 20, Rules: [new("*/x/*", IsShown: true)]));
+        byte[] query = RenderedQuery.Page(new("", Limit: 20, Rules: [new("*/x/*", IsShown: true)]), withLocks: false);
 
         Assert.Throws<OperationCanceledException>(() => RenderedQuery.Execute(table, query, result));
         Assert.Equal(10, checks);

@@ -75,15 +75,17 @@ public sealed class VariableAccessTests
     [InlineData("read", "200 403 403 403", "a")]
     [InlineData("write", "403 409 409 403", "")]
     [InlineData("destroy", "403 403 403 409", "")]
+    [InlineData("list", "403 403 403 403", "a", "*")]
     [Vetted]
-    public async Task A_capability_allows_its_requests_and_reveals_nothing_else(string capability, string statuses, string listed)
+    public async Task A_capability_allows_its_requests_and_reveals_nothing_else(
+        string capability, string statuses, string listed, string pattern = "a")
     {
         await using ServerHost host = await VariableApiTests.SingleAsync();
         await using GuardedApi api = await OfAsync(host);
         await api.BootstrapAsync();
         Reply locked = await api.PutAsync("/v1/var/a?lock-acquire", Secret);
         string id = (string)JsonNode.Parse(locked.Bytes)!["Lock"]!["ID"]!;
-        await api.PutPolicyAsync("ops", Policy("a", capability));
+        await api.PutPolicyAsync("ops", Policy(pattern, capability));
         (_, string token) = await api.NewTokenAsync();
 
         Reply[] replies =

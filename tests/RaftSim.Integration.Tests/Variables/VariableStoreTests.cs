@@ -184,11 +184,12 @@ public sealed class VariableStoreTests
     [Fact]
     public void Queries_that_can_take_long_run_beside_commands()
     {
-        byte[][] quick = [RenderedQuery.Read([.. "a"u8], withLocks: true), RenderedQuery.Page(new("", Limit: 100))];
+        byte[][] quick =
+            [RenderedQuery.Read([.. "a"u8], withLocks: true), RenderedQuery.Page(new("", Limit: 100), withLocks: true)];
         byte[][] slow =
         [
-            RenderedQuery.Page(new("", Limit: 101)),
-            RenderedQuery.Page(new("", Limit: 1, Rules: [])),
+            RenderedQuery.Page(new("", Limit: 101), withLocks: true),
+            RenderedQuery.Page(new("", Limit: 1, Rules: []), withLocks: false),
             Json.ToBytes<VariableQuery>(new ListVariables("", Limit: 1)),
             Json.ToBytes<VariableQuery>(new ReadVariable(new('a', 2_000))),
         ];
