@@ -44,7 +44,10 @@ internal sealed class SharedReads<TReply>(Func<bool, ServerRequest> createReques
     {
         return new(SendAsync, TimeProvider.System);
 
-        async Task<ApiResult> SendAsync(IOperator server, CancellationToken cancellation) => ApiPipeline.ToResponse<TReply>(
-            request, await server.RequestAsync(request, cancellation).ConfigureAwait(false), reply => toResponse(reply, isPretty));
+        async Task<ApiResult> SendAsync(IOperator server, CancellationToken cancellation)
+        {
+            ServerReply reply = await server.RequestAsync(request, cancellation).ConfigureAwait(false);
+            return ApiPipeline.ToResponse<TReply>(request, reply, result => toResponse(result, isPretty));
+        }
     }
 }
