@@ -27,20 +27,24 @@ internal sealed class PathPermissions(PathRuleIndex[] policies)
     {
         // Each page of a list asks for the same order. A policy keeps it, so that no token or connection needs a copy of its own.
         PathRuleIndex? largest = policies.MaxBy(static policy => policy.Rules.Count);
+        IReadOnlyList<PathRule>[] sources = [.. policies.Select(static policy => policy.Rules)];
         OrderedRules? ordered = largest?.LatestOrder;
         if (ordered is null || ordered.Required != required || !string.Equals(ordered.Namespace, ns, StringComparison.Ordinal)
-            || !ordered.Policies.SequenceEqual(policies))
+            || !ordered.Sources.SequenceEqual(sources))
         {
-            IEnumerable<PathRule> rules = policies.SelectMany(static policy => policy.Rules);
-            ordered = new(policies, ns, required, [.. PathRule.BySpecificity(rules, ns, required)]);
+            IEnumerable<PathRule> rules = sources.SelectMany(static source => source);
+            ordered = new(sources, ns, required, [.. PathRule.BySpecificity(rules, ns, required)]);
             largest?.LatestOrder = ordered;
         }
 
         return ordered.Patterns;
     }
 
-    /// <summary>A result of <see cref="BySpecificity"/>, with all that it depends on.</summary>
+    /// <summary>
+    /// A result of <see cref="BySpecificity"/>, with all that it depends on. It refers to the rules of the policies, and not to
+    /// their indexes, whose own orders would keep a chain of replaced policies alive.
+    /// </summary>
     internal sealed record OrderedRules(
-        PathRuleIndex[] Policies, string Namespace, PathCapabilities Required,
+        IReadOnlyList<PathRule>[] Sources, string Namespace, PathCapabilities Required,
         ImmutableArray<(string Pattern, bool IsAllowed)> Patterns);
 }
